@@ -10,7 +10,7 @@
  *     single job: loading a partition, one upload       logged                 the job ends
  *     request loop: fetching, ISR changes, markers      retried                retried, as writes depend on it
  *
- * In all three cases, the bug appears in `/health`, raises the alert BackgroundTaskFailed, and fails a
+ * In all three cases, `BackgroundBugs` keeps reporting the bug, and it fails a
  * simulation. Tasks that this class does not run only have to pass the error to their logger, because all
  * loggers of a broker derive from `log`.
  *
@@ -19,7 +19,7 @@
  * brokers take over.
  */
 import { type Clock, type Log, sleep, type Timer } from '@vivarium/platform'
-import { everyAligned, isBug } from '@vivarium/platform/internal/base'
+import { BackgroundBugs, everyAligned, isBug } from '@vivarium/platform/internal/base'
 
 /**
  * The name of the logger for failed client requests. Its errors are not recorded as bugs in background tasks,
@@ -41,28 +41,22 @@ export class BackgroundTasks {
    * recorded with the logger's name as the task name.
    */
   readonly log: Log
-  /** Called the first time that a task fails because of a bug. */
-  onBug: (task: string, error: Error) => void = () => {}
+  readonly bugs: BackgroundBugs
   readonly #clock: Clock
   readonly #plainLog: Log
-  readonly #bugs = new Map<string, Error>()
 
   constructor({ clock, log }: { clock: Clock; log: Log }) {
     this.#clock = clock
     this.#plainLog = log
-    this.log = this.#recordingBugs(log, 'kafka.Kafka')
-  }
-
-  /** The first bug that each task has hit, by task name. */
-  get bugs(): ReadonlyMap<string, Error> {
-    return this.#bugs
+    this.bugs = new BackgroundBugs({ clock, log })
+    this.log = this.bugs.recording(log, 'kafka.Kafka', [requestLogger])
   }
 
   /** Starts a task at a fixed rate, even if its previous run has not ended. */
   every(name: string, intervalMs: number, task: Task): Timer {
     const timer = this.#clock.every(intervalMs, async () => {
       await this.#run(name, task)
-      if (this.#bugs.has(name)) timer.cancel()
+      if (this.bugs.byTask.has(name)) timer.cancel()
     })
     return timer
   }
@@ -81,7 +75,7 @@ export class BackgroundTasks {
         running.add(task)
         // A task with a bug stays in `running`, so it never starts again.
         void this.#run(task.name, task.run, stopping).then(
-          () => this.#bugs.has(task.name) || running.delete(task),
+          () => this.bugs.byTask.has(task.name) || running.delete(task),
         )
       }
     })
@@ -93,14 +87,14 @@ export class BackgroundTasks {
     void sleep(this.#clock, pauseMs, stopping).then(async () => {
       if (stopping.aborted) return
       await this.#run(name, task, stopping)
-      if (!this.#bugs.has(name)) this.repeat(name, pauseMs, stopping, task)
+      if (!this.bugs.byTask.has(name)) this.repeat(name, pauseMs, stopping, task)
     })
   }
 
   /** Reports that a task has stopped because of a bug. */
   reportStopped(name: string, error: Error): void {
     this.#plainLog.error(`${name} has stopped because of a bug. Report it, and restart the broker`, error)
-    this.#record(name, error)
+    this.bugs.record(name, error)
   }
 
   async #run(name: string, task: Task, stopping?: AbortSignal): Promise<void> {
@@ -109,31 +103,6 @@ export class BackgroundTasks {
     } catch (error) {
       if (isBug(error)) this.reportStopped(name, error as Error)
       else if (!stopping?.aborted) this.#plainLog.warn(`${name} has failed`, error)
-    }
-  }
-
-  #record(name: string, error: Error): void {
-    if (this.#bugs.has(name)) return
-    this.#bugs.set(name, error)
-    this.onBug(name, error)
-  }
-
-  #recordingBugs(log: Log, name: string): Log {
-    if (name === requestLogger) return log
-    const at = (level: 'error' | 'warn' | 'info') => (message: string, error?: unknown) => {
-      log[level](message, error)
-      if (error !== undefined && isBug(error)) this.#record(name, error as Error)
-    }
-    return {
-      error: at('error'),
-      warn: at('warn'),
-      info: at('info'),
-      debug: (message, error) => log.debug(message, error),
-      get isDebugEnabled() {
-        return log.isDebugEnabled
-      },
-      levels: log.levels,
-      named: other => this.#recordingBugs(log.named(other), other),
     }
   }
 }

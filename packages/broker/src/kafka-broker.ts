@@ -493,6 +493,7 @@ export class KafkaBroker implements Broker {
   }
 
   async #closeParts(): Promise<void> {
+    this.tasks.bugs.stop()
     this.#refutation.stop()
     this.lease.stop()
     this.#crashDetector.stop()

@@ -17,7 +17,7 @@ import {
   runUntilSignal,
   secretNetwork,
 } from '@vivarium/platform/internal'
-import { bugsMetric, logBugsTo, reportIfBug } from '@vivarium/platform/internal/base'
+import { BackgroundBugs, bugsMetric, logBugsTo, reportIfBug } from '@vivarium/platform/internal/base'
 import {
   fileSink,
   nodeClock,
@@ -52,10 +52,13 @@ const log = createLog({
   name: 'Monitor',
 })
 const machine = { clock: nodeClock, disk: nodeDisk, log }
+const bugs = new BackgroundBugs(machine)
 const die = exitOnError(log)
 
 async function main(): Promise<void> {
-  logBugsTo(log)
+  // All the work of a monitor is background work.
+  const recordingLog = bugs.recording(log, 'Monitor')
+  logBugsTo(recordingLog)
   guardAgainstLostWakeups()
   bypassProxy()
   const config = await readConfig(nodeDisk, configFile!)
@@ -68,7 +71,7 @@ async function main(): Promise<void> {
     clock: nodeClock,
     disk: nodeDisk,
     network: nodeNetwork,
-    log,
+    log: recordingLog,
     files: nodeLogFiles,
     secretNetwork: secretNetwork(secrets, refusalLogger(log.warn)),
   }
@@ -88,7 +91,7 @@ async function serveStatus(
   const notReadyBecause = () => (monitor.status() === null ? ['The monitor has no fresh samples.'] : [])
   const pages: OperatorPages = {
     metrics: only => prometheusText([bugsMetric], null, only),
-    problems: notReadyBecause,
+    problems: () => [...notReadyBecause(), ...bugs.problems()],
     notReadyBecause,
     post: dashboardRequests(monitor, { token, tls }),
     page: (path, { query }) => {

@@ -8,6 +8,7 @@ import {
   withTls,
 } from '@vivarium/platform'
 import { KerberosService, renewCertificates } from '@vivarium/platform/internal'
+import { BackgroundBugs } from '@vivarium/platform/internal/base'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
 import { answerWord, isFourLetterWord } from './admin/four-letter-words.ts'
 import { ServerView } from './admin/server-view.ts'
@@ -45,6 +46,7 @@ export class ZooKeeperServer {
   #peer: QuorumPeer | null = null
   readonly #locks: FileLock[] = []
   readonly #reserves: Reserves
+  readonly #bugs: BackgroundBugs
   #purging: Timer | null = null
   readonly #startedMs: number
   #isStopped = false
@@ -58,7 +60,13 @@ export class ZooKeeperServer {
   constructor(settings: ServerSettings, world: ServerWorld, onFailure: (error: Error) => void) {
     this.#settings = settings
     this.#reserves = new Reserves(world, settings)
-    this.#world = { ...world, disk: this.#reserves.disk }
+    this.#bugs = new BackgroundBugs(world)
+    // The clients keep the plain logger, so that no request can raise an alert about a background task.
+    this.#world = {
+      ...world,
+      disk: this.#reserves.disk,
+      log: this.#bugs.recording(world.log, 'ZooKeeperServer'),
+    }
     this.#onFailure = onFailure
     this.#startedMs = world.clock.monotonicMs()
     const fail = (error: Error) => this.#fail(error)
@@ -245,6 +253,7 @@ export class ZooKeeperServer {
     this.#audit?.ofServer('serverStop', 'invoked')
     this.#purging?.cancel()
     this.#reserves.stop()
+    this.#bugs.stop()
     for (const timer of this.#renewals) timer.cancel()
     await this.clients.close()
     await this.#peer?.stop()
@@ -297,6 +306,7 @@ export class ZooKeeperServer {
       settings: this.#settings,
       stats: this.stats,
       disk: this.#world.disk,
+      bugs: this.#bugs.problems(),
       fullDirectories: this.#reserves.full,
       uptimeMs: this.#world.clock.monotonicMs() - this.#startedMs,
       nowMs: this.#world.clock.monotonicMs(),

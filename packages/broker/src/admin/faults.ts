@@ -63,9 +63,8 @@ const faults: readonly {
   {
     metric: 'vivarium_background_task_failed',
     help: 'A background task that has hit a bug since the broker started.',
-    find: ({ tasks }) => Array.from(tasks.bugs.keys(), task => ({ task })),
-    describe: ({ task }, { tasks }) =>
-      `The background task "${task}" has hit a bug (${tasks.bugs.get(String(task))}). Report the stack trace in the log, and restart the broker.`,
+    find: ({ tasks }) => Array.from(tasks.bugs.byTask.keys(), task => ({ task })),
+    describe: ({ task }, { tasks }) => tasks.bugs.describe(String(task)),
   },
   {
     metric: 'vivarium_rebalance_waiting',

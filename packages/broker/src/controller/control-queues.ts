@@ -9,8 +9,8 @@ import {
   updateMetadataType,
 } from '@vivarium/kafka-protocol'
 import { type Address, background, type Clock, type Log, Semaphore, sleep } from '@vivarium/platform'
-import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
+import { FailureStreak } from '../failure-streak.ts'
 import type { ProtocolVersion } from '../metadata/protocol-version.ts'
 import { inTurns, nextTurn } from '../requests/turns.ts'
 import { condensed } from './condensed-requests.ts'
@@ -144,10 +144,10 @@ class ControlQueue {
   }
 
   async #sendAll(): Promise<void> {
-    let hasWarned = false
+    const failures = new FailureStreak(this.#host.clock, this.#host.log)
     while (!this.#isClosed && this.#waiting.length > 0) {
       const { clock } = this.#host
-      if (!hasWarned) this.#sentMs = clock.monotonicMs()
+      if (!failures.isFailing) this.#sentMs = clock.monotonicMs()
       const waitMs = this.#pace.waitMs(clock.monotonicMs())
       if (waitMs > 0) await this.#gatherMetadata(waitMs)
       if (this.#isClosed) break
@@ -159,18 +159,16 @@ class ControlQueue {
         await this.#sendOne(request)
         this.#waiting.shift()
         this.#tellWatchers(this.#pushed - this.#waiting.length)
-        hasWarned = false
+        failures.succeeded()
       } catch (error) {
         if (this.#isClosed) break
         this.#sentMs = Number.NEGATIVE_INFINITY
         this.#tellWatchers(this.#pushed)
-        if (!hasWarned) {
-          this.#host.log.warn(
-            `${request.api} to broker ${this.broker.id} (${this.address.host}:${this.address.port}) failed and will be retried: ${(error as Error).message}`,
-            onlyIfBug(error),
-          )
-          hasWarned = true
-        }
+        const { host, port } = this.address
+        failures.failed(
+          `${request.api} to broker ${this.broker.id} (${host}:${port}) failed and will be retried`,
+          error,
+        )
         await sleep(this.#host.clock, retryMs)
       }
     }

@@ -20,8 +20,9 @@
 import { encodeRequest } from '@vivarium/kafka-protocol'
 import { peerHeartbeat } from '@vivarium/kafka-protocol/internal'
 import { type Address, background, backoff, type Connection, type Log, sleep } from '@vivarium/platform'
-import { onlyIfBug, reportIfBug } from '@vivarium/platform/internal/base'
+import { logIfBug } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
+import { FailureStreak } from '../failure-streak.ts'
 import type { Peer } from '../metadata/cluster-features.ts'
 import { paths } from '../metadata/zookeeper-layout.ts'
 import { heartbeatClientId } from './reachability.ts'
@@ -64,7 +65,7 @@ export class PeerWatch {
   #connection: Connection | null = null
   /** The version of the stored suspicion, and when this broker first saw it. */
   #seen = { version: Number.NaN, sinceMs: 0 }
-  #hasWarned = false
+  readonly #failedReports: FailureStreak
   /**
    * The number of heartbeat intervals for which the pending heartbeat on this connection has gone unanswered.
    * Null if no heartbeat is pending.
@@ -82,6 +83,7 @@ export class PeerWatch {
     this.#broker = broker
     this.#address = { host, port }
     this.#log = broker.log.named('kafka.server.FastFailover')
+    this.#failedReports = new FailureStreak(broker.clock, this.#log)
     background(this.#run(), error => this.#log.error(`Stopped watching broker ${peer.id}`, error))
   }
 
@@ -167,7 +169,7 @@ export class PeerWatch {
         .networkFor(settings.interBrokerListener)
         .connect(this.#address, { timeoutMs })
     } catch (error) {
-      reportIfBug(error)
+      logIfBug(this.#log, error)
       // Replication and the controller report other failures, which prove nothing about the process.
       return isRefusal(error as Error) ? 'refused' : 'unreachable'
     }
@@ -199,15 +201,11 @@ export class PeerWatch {
   async #report(symptom: Symptom): Promise<boolean> {
     try {
       const isUrgent = await this.#advanceSuspicion(symptom)
-      this.#hasWarned = false
+      this.#failedReports.succeeded()
       return isUrgent
     } catch (error) {
-      if (!this.#hasWarned && !this.#stopping.signal.aborted)
-        this.#log.warn(
-          `Cannot report that broker ${this.peer.id} ${symptom}: ${(error as Error).message}`,
-          onlyIfBug(error),
-        )
-      this.#hasWarned = true
+      if (!this.#stopping.signal.aborted)
+        this.#failedReports.failed(`Cannot report that broker ${this.peer.id} ${symptom}`, error)
       return false
     }
   }

@@ -137,7 +137,7 @@ export class Rebalancer {
 
   get #bug(): string | null {
     const { tasks, id } = this.#broker
-    const bug = tasks.bugs.get(taskName)
+    const bug = tasks.bugs.byTask.get(taskName)
     if (bug === undefined) return null
     return `${taskName} has stopped because of a bug (${bug}). Fix: report it, and restart broker ${id}`
   }

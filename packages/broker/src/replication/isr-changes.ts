@@ -1,7 +1,7 @@
 import { type AlterPartitionRequest, alterPartition, errorCode, errorName } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, sleep } from '@vivarium/platform'
-import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
+import { FailureStreak } from '../failure-streak.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
 import { byTopicId } from './by-topic-id.ts'
@@ -90,7 +90,7 @@ export class IsrChanges {
 
   async #sendAll(): Promise<void> {
     const { clock, log } = this.#options
-    let hasWarned = false
+    const failures = new FailureStreak(clock, log)
     for (;;) {
       this.#waiting = this.#waiting.filter(({ partition, isr }) => partition.isProposed(isr))
       if (this.#waiting.length === 0 || this.#isStopped) break
@@ -99,11 +99,9 @@ export class IsrChanges {
       try {
         const stale = await this.#sendUnlessReplaced(sent)
         for (const proposal of stale) clock.after(staleRetryMs, () => this.#add(proposal))
-        hasWarned = false
+        failures.succeeded()
       } catch (error) {
-        if (!hasWarned)
-          log.warn(`The ISR cannot be changed at the moment: ${(error as Error).message}`, onlyIfBug(error))
-        hasWarned = true
+        failures.failed('The ISR cannot be changed at the moment', error)
         this.#waiting.push(...sent)
         await sleep(clock, retryMs)
       }
@@ -164,7 +162,7 @@ export class IsrChanges {
         partition.settle(result, clock.monotonicMs())
         // Check now whether another follower has caught up during this ISR change. If the partition is idle,
         // no later fetch would trigger that check.
-        const next = hasGrown ? partition.grownIsr() : null
+        const next = hasGrown ? partition.grownIsr(clock.monotonicMs()) : null
         if (next !== null) this.propose(partition, next)
       } else if (isRefusal(code)) {
         log.info(

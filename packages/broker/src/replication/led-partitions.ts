@@ -86,7 +86,7 @@ export class LedPartitions {
     for (const partition of this.#unsettled) {
       partition.advance(nowMs)
       // A follower may have caught up before its broker was known to be alive.
-      const isr = partition.grownIsr()
+      const isr = partition.grownIsr(nowMs)
       if (isr !== null) isrChanges.propose(partition, isr)
     }
   }

@@ -5,6 +5,7 @@ import { OutdatedFollowers } from './outdated-followers.ts'
 import {
   type FollowerProgress,
   highWatermarkAfter,
+  isLagging,
   laggards,
   noteFetch,
   noteRegistration,
@@ -279,14 +280,20 @@ export class Partition {
     }
   }
 
-  /** The ISR with a follower that could join it; null if there is none. */
-  grownIsr(): readonly number[] | null {
+  /**
+   * The ISR with a follower that could join it without a further fetch; null if there is none. A follower that
+   * is lagging must fetch again first. Below `min.insync.replicas` the high watermark stands still, so even a
+   * follower that has stopped fetching has all committed records.
+   */
+  grownIsr(nowMs: number): readonly number[] | null {
     if (!this.isLeader || this.#proposedIsr !== null) return null
+    const { isAlive, lagLimitMs } = this.#options
     for (const [id, progress] of this.followers)
       if (
         !this.isr.includes(id) &&
-        this.#options.isAlive(id, progress.registration) &&
-        this.#hasCaughtUp(progress)
+        isAlive(id, progress.registration) &&
+        this.#hasCaughtUp(progress) &&
+        !isLagging(progress, this.log.readableOffset, nowMs, lagLimitMs)
       )
         return [...this.isr, id]
     return null

@@ -9,9 +9,10 @@ import {
 } from '@vivarium/kafka-protocol'
 import { LogError, type RemotePart } from '@vivarium/log-storage'
 import { background, backoff, type Clock, type Log } from '@vivarium/platform'
-import { alignedDelayMs, firstCount, isBug, onlyIfBug, reportIfBug } from '@vivarium/platform/internal/base'
+import { alignedDelayMs, firstCount, isBug, logIfBug, onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { hasSpaceToFollow, mayAppendFetched, mayCopy } from '../disk-space/full-disks.ts'
+import { FailureStreak } from '../failure-streak.ts'
 import type { Release } from '../requests/block-pool.ts'
 import { byTopicId } from './by-topic-id.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
@@ -91,7 +92,7 @@ export class ReplicaFetcher {
   #isStopped = false
   /** Wakes an idle fetcher. */
   #wake: (() => void) | null = null
-  #hasWarned = false
+  readonly #failures: FailureStreak
   /** Whether the session names topics by id. */
   #usesIds = true
   /** This broker's epoch in the last request. */
@@ -104,6 +105,7 @@ export class ReplicaFetcher {
     this.#id = id
     this.#options = options
     this.#log = options.log
+    this.#failures = new FailureStreak(options.clock, options.log)
   }
 
   add(partition: Partition): void {
@@ -160,15 +162,10 @@ export class ReplicaFetcher {
       }
       try {
         await this.#fetch(request)
-        this.#hasWarned = false
+        this.#failures.succeeded()
       } catch (error) {
         if (this.#isStopped) break
-        if (!this.#hasWarned)
-          this.#log.warn(
-            `${this.#name} cannot fetch, and will retry: ${(error as Error).message}`,
-            onlyIfBug(error),
-          )
-        this.#hasWarned = true
+        this.#failures.failed(`${this.#name} cannot fetch, and will retry`, error)
         this.#plan.restartSession()
         await this.#pause(backoffMs)
       }
@@ -398,7 +395,7 @@ export class ReplicaFetcher {
     const reported = stored
       .then(() => this.#plan.noteChange(followed))
       .catch(error => {
-        reportIfBug(error)
+        logIfBug(this.#log, error)
         this.#plan.fail(followed)
       })
     if (isNew) await this.#waitBriefly(reported)

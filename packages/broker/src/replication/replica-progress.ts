@@ -90,10 +90,16 @@ export function laggards(
 ): number[] {
   return isr.filter(id => {
     const progress = followers.get(id)
-    return (
-      progress !== undefined &&
-      progress.logEndOffset !== leaderEnd &&
-      nowMs - progress.caughtUpMs > lagLimitMs
-    )
+    return progress !== undefined && isLagging(progress, leaderEnd, nowMs, lagLimitMs)
   })
+}
+
+/** Whether a follower lacks records, and has not reached the leader's log end offset for too long. */
+export function isLagging(
+  progress: FollowerProgress,
+  leaderEnd: number,
+  nowMs: number,
+  lagLimitMs: number,
+): boolean {
+  return progress.logEndOffset !== leaderEnd && nowMs - progress.caughtUpMs > lagLimitMs
 }

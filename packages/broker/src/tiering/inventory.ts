@@ -9,7 +9,7 @@ import {
   type RemoteSegment,
 } from '@vivarium/log-storage'
 import type { Clock, Log } from '@vivarium/platform'
-import { reportIfBug } from '@vivarium/platform/internal/base'
+import { logIfBug } from '@vivarium/platform/internal/base'
 import { type MetadataTopic, metadataTopic } from './metadata-topic.ts'
 import type { RemoteLog } from './remote-log.ts'
 import { orphanChanges, ownSegments } from './remote-retention.ts'
@@ -111,7 +111,7 @@ export class Inventory {
     try {
       await this.discover(remote)
     } catch (error) {
-      reportIfBug(error)
+      logIfBug(this.#log, error)
       if (!this.#discoveries.has(remote))
         this.#log.warn(
           `[${partitionName(remote)}] Cannot check remote storage for unlisted segments: ${(error as Error).message}`,

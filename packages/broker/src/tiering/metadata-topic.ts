@@ -12,8 +12,8 @@ import {
 } from '@vivarium/kafka-protocol'
 import type { RemotePartition, RemoteSegment } from '@vivarium/log-storage'
 import { background, type Clock, type Log, sleep } from '@vivarium/platform'
-import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
+import { FailureStreak } from '../failure-streak.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import { readEvent, writeSegment, writeState } from './metadata-events.ts'
 import { RemoteLog, type SegmentState } from './remote-log.ts'
@@ -240,21 +240,16 @@ export class MetadataTopic {
   }
 
   async #readWhileNeeded(leader: number): Promise<void> {
-    let hasWarned = false
+    const failures = new FailureStreak(this.#host.clock, this.#log)
     while (!this.#isStopped) {
       const readings = [...this.#readings.values()].filter(({ index }) => this.#leaderOf(index) === leader)
       if (readings.length === 0) break
       try {
         await this.#read(leader, readings)
-        hasWarned = false
+        failures.succeeded()
       } catch (error) {
         if (this.#isStopped) break
-        if (!hasWarned)
-          this.#log.warn(
-            `Cannot read ${metadataTopic} from broker ${leader}: ${(error as Error).message}`,
-            onlyIfBug(error),
-          )
-        hasWarned = true
+        failures.failed(`Cannot read ${metadataTopic} from broker ${leader}`, error)
         await sleep(this.#host.clock, retryBackoffMs)
       }
     }

@@ -9,7 +9,7 @@ import {
   type SegmentName,
 } from '@vivarium/log-storage'
 import { type Log, sleep } from '@vivarium/platform'
-import { reportIfBug } from '@vivarium/platform/internal/base'
+import { onlyIfBug, reportIfBug } from '@vivarium/platform/internal/base'
 import type { Partition } from '../replication/partition.ts'
 import type { Inventory } from './inventory.ts'
 import { findLineages, type Lineage } from './lineages.ts'
@@ -114,8 +114,8 @@ export class Restorer {
       endOffset = await this.#restore(partition, remote, source, { check, restore })
     })
     const restore: Restore = { key, copiedBytes: 0, done: done.then(() => endOffset) }
-    restore.done.catch(({ message }: Error) =>
-      this.#log.warn(`[${partition.log.name}] The restore failed: ${message}`),
+    restore.done.catch((error: Error) =>
+      this.#log.warn(`[${partition.log.name}] The restore failed: ${error.message}`, onlyIfBug(error)),
     )
     this.#restores.set(partition, restore)
     return restore

@@ -248,7 +248,8 @@ export class TieredStorage {
    * interval.
    */
   #schedule(name: string, task: () => Promise<void>): void {
-    if (!this.#tasks.has(name) && !this.#host.tasks.bugs.has(backgroundTaskName(name))) this.#run(name, task)
+    if (!this.#tasks.has(name) && !this.#host.tasks.bugs.byTask.has(backgroundTaskName(name)))
+      this.#run(name, task)
   }
 
   #run(name: string, task: () => Promise<void>): void {

@@ -1,6 +1,6 @@
 import { addPartitionsToTxn, errorCode } from '@vivarium/kafka-protocol'
 import { type Clock, type Log, sleep } from '@vivarium/platform'
-import { reportIfBug } from '@vivarium/platform/internal/base'
+import { logIfBug } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { partitionKey, topicsOf } from '../coordination/topic-partitions.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
@@ -180,7 +180,7 @@ export class TransactionVerification {
             answer(code || (codes.get(`${producer.transactionalId} ${key}`) ?? errorCode.INVALID_TXN_STATE))
         },
         error => {
-          reportIfBug(error)
+          logIfBug(this.#log, error)
           if (error instanceof UnsupportedRequestError) return this.#skip(coordinator, verifications)
           this.#log.info(
             `Could not verify transactions with broker ${coordinator}: ${(error as Error).message}`,

@@ -43,7 +43,7 @@ for (const [task, method] of [
   test(`${task} is retried after an operational error`, async () => {
     const { world, broker, calls } = await sceneWithFailing(method, new Error('too many open files'))
     await world.until('the task has run again', 10_000, () => calls.count > 1)
-    assert.equal(broker.tasks.bugs.size, 0)
+    assert.equal(broker.tasks.bugs.byTask.size, 0)
   })
 }
 

@@ -1,5 +1,6 @@
 import { type MessagePort, Worker } from 'node:worker_threads'
 import { background, type Clock, type Disk } from '@vivarium/platform'
+import { isBug } from '@vivarium/platform/internal/base'
 import { type Compact, type CompactedGroup, type CompactionJob, compactInline } from './compaction.ts'
 
 /** An idle thread exits after this time, to free its memory. */
@@ -8,7 +9,7 @@ const idleMs = 30_000
 type FromThread =
   | { kind: 'group'; group: CompactedGroup }
   | { kind: 'done'; cleanedTo: number }
-  | { kind: 'failed'; message: string }
+  | { kind: 'failed'; error: Error }
 
 /**
  * Runs compactions in worker threads. `program` is the threads' entry file, and must call `serveCompactions`.
@@ -48,7 +49,7 @@ function exchange(
   const onMessage = (message: FromThread) => {
     if (message.kind === 'group') replace(message.group).then(() => thread.postMessage('replaced'), reject)
     else if (message.kind === 'done') resolve(message.cleanedTo)
-    else reject(new Error(message.message))
+    else reject(message.error)
   }
   const onExit = () => reject(new Error('the compaction thread exited'))
   signal.addEventListener('abort', onAbort)
@@ -76,7 +77,13 @@ export function serveCompactions(port: MessagePort, disk: Disk, clock: Clock): v
     const tell = (answer: FromThread) => port.postMessage(answer)
     compact(message, replace, neverAborted).then(
       cleanedTo => tell({ kind: 'done', cleanedTo }),
-      (error: Error) => tell({ kind: 'failed', message: error.message }),
+      (error: Error) => tell({ kind: 'failed', error: copyable(error) }),
     )
   })
+}
+
+/** A message between threads keeps only the built-in types of errors. A bug must arrive as one of them. */
+function copyable(error: Error): Error {
+  if (!isBug(error)) return new Error(error.message)
+  return Object.assign(new TypeError(error.message), { stack: error.stack ?? '' })
 }

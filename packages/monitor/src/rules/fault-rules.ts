@@ -1,24 +1,23 @@
 import type { BrokerFault, FaultKind } from '../records.ts'
 import { type Declaration, type Finding, type Rule, rule } from './rule.ts'
+import { serving, type View } from './view.ts'
+
+type Describe = (labels: BrokerFault['labels'], broker: string) => Pick<Finding, 'labels' | 'summary'>
 
 /** Creates a rule that raises an alert for each fault of the given kind that a live broker reports. */
-function faultRule(
-  kind: FaultKind,
-  declared: Declaration,
-  describe: (labels: BrokerFault['labels'], broker: string) => Pick<Finding, 'labels' | 'summary'>,
-): Rule {
-  return rule({
-    ...declared,
-    find: ({ brokers }) =>
-      (brokers?.brokers ?? []).flatMap(({ id, isUp, faults = [] }) =>
-        faults
-          .filter(fault => isUp && fault.kind === kind)
-          .map(({ labels }) => ({ ...describe(labels, `broker-${id}`), value: null })),
-      ),
-  })
+function faultRule(kind: FaultKind, declared: Declaration, describe: Describe): Rule {
+  return rule({ ...declared, find: view => findFaults(view, kind, describe) })
 }
 
-/** Rules about faults that only Vivarium's brokers report. */
+function findFaults({ brokers }: View, kind: FaultKind, describe: Describe): Finding[] {
+  return (brokers?.brokers ?? []).flatMap(({ id, isUp, faults = [] }) =>
+    faults
+      .filter(fault => isUp && fault.kind === kind)
+      .map(({ labels }) => ({ ...describe(labels, `broker-${id}`), value: null })),
+  )
+}
+
+/** Rules about faults that only Vivarium's servers report. */
 export const faultRules: readonly Rule[] = [
   faultRule(
     'hanging-transaction',
@@ -132,24 +131,30 @@ export const faultRules: readonly Rule[] = [
       summary: `Offsets ${offsets} of ${topic}-${partition} cannot be repaired. To skip them: vivarium skip-damaged --topic ${topic} --partition ${partition} --offsets ${offsets}`,
     }),
   ),
-  faultRule(
-    'task-failed',
-    {
-      name: 'BackgroundTaskFailed',
-      when: 'a background task of a broker, such as scrubbing, retention or rebalancing, has hit a bug',
-      severity: 'critical',
-      forSeconds: 0,
-      causes: [],
-      impact: null,
-      silencedBy: 'own process',
-      advice:
-        "The broker keeps serving clients, but the task may have stopped. Report the stack trace in the broker's log, and restart the broker to start the task again.",
-    },
-    ({ task = '' }, broker) => ({
-      labels: { broker, task },
-      summary: `The background task "${task}" of ${broker} has hit a bug`,
-    }),
-  ),
+  rule({
+    name: 'BackgroundTaskFailed',
+    when: 'a background task of a broker or a ZooKeeper server, such as replication, retention or a snapshot, has hit a bug',
+    severity: 'critical',
+    forSeconds: 0,
+    causes: [],
+    impact: null,
+    silencedBy: 'own process',
+    advice:
+      "The server keeps running, but the task may have stopped, or may fail at each retry. Report the stack trace in the server's log, and restart the server to start the task again.",
+    find: view => [
+      ...findFaults(view, 'task-failed', ({ task = '' }, broker) => ({
+        labels: { broker, task },
+        summary: `The background task "${task}" of ${broker} has hit a bug`,
+      })),
+      ...serving(view)
+        .filter(({ values }) => (values.failed_background_tasks ?? 0) > 0)
+        .map(({ server }) => ({
+          labels: { server },
+          summary: `A background task of ${server} has hit a bug`,
+          value: null,
+        })),
+    ],
+  }),
   faultRule(
     'rebalance-waiting',
     {

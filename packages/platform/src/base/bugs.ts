@@ -9,6 +9,11 @@
  */
 import { AssertionError } from '../assert.ts'
 
+interface BugLog {
+  error(message: string, error: Error): void
+}
+
+const bugMessage = 'Vivarium has hit a bug. Please report it'
 const bugTypes = [AssertionError, TypeError, RangeError, ReferenceError]
 
 /** One error may pass through several handlers. */
@@ -36,7 +41,12 @@ export function onlyIfBug(error: unknown): unknown {
 
 /** Counts and logs an error if it is a programming error. Call it where an error is not logged with its stack. */
 export function reportIfBug(error: unknown): void {
-  if (countIfNewBug(error)) logBug('Vivarium has hit a bug. Please report it', error as Error)
+  if (countIfNewBug(error)) logBug(bugMessage, error as Error)
+}
+
+/** Like `reportIfBug`, for a background task. Its own logger records the bug (`background-bugs.ts`). */
+export function logIfBug(log: BugLog, error: unknown): void {
+  if (isBug(error)) log.error(bugMessage, error as Error)
 }
 
 /** A handler for the failure of a request that may be done without. */
@@ -46,7 +56,7 @@ export function nullOnFailure(error: unknown): null {
 }
 
 /** Sends the reports of this process to a server's log, instead of Node's warnings. */
-export function logBugsTo(log: { error(message: string, error: Error): void }): void {
+export function logBugsTo(log: BugLog): void {
   logBug = (message, error) => log.error(message, error)
 }
 

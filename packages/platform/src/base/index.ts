@@ -1,6 +1,7 @@
 // Small, pure building blocks for Vivarium's own packages. They may change in any release.
 export { alignedDelayMs, everyAligned, lastMultipleMs, untilNextMultipleMs } from './aligned-timers.ts'
-export { bugsMetric, isBug, logBugsTo, nullOnFailure, onlyIfBug, reportIfBug } from './bugs.ts'
+export { BackgroundBugs } from './background-bugs.ts'
+export { bugsMetric, isBug, logBugsTo, logIfBug, nullOnFailure, onlyIfBug, reportIfBug } from './bugs.ts'
 export { getOrInsert, keepNewest, partitionPoint, pushTo } from './collections.ts'
 export { type AgedClock, firstCount, isLaterCount, maxInt32, nextCount } from './counters.ts'
 export {

@@ -77,7 +77,7 @@ export class SimulatedBroker extends NumberedServer<KafkaBroker> {
   protected async create(run: Run): Promise<KafkaBroker> {
     const broker = await createBroker(run, this.remoteStore)
     // Throw from a separate simulation event, so that no catch block in the broker can swallow the error.
-    broker.tasks.onBug = (task, cause) =>
+    broker.tasks.bugs.onBug = (task, cause) =>
       this.world.timeline.after(0, () => {
         throw new Error(`The background task "${task}" of broker ${this.id} has hit a bug: ${cause.stack}`, {
           cause,

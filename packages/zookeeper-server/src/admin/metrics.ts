@@ -13,6 +13,8 @@ export interface Measured {
   readonly clients: Clients
   readonly peer: QuorumPeer | null
   readonly stats: ServerStats
+  /** @internal Describes the bugs that background tasks have hit. */
+  readonly bugs?: readonly string[]
   readonly uptimeMs: number
   readonly nowMs: number
 }
@@ -47,6 +49,7 @@ const gauges: Read<number> = {
   min_client_response_size: ({ stats }) => (stats.responseBytes.count === 0 ? -1 : stats.responseBytes.min),
   auth_failed_count: ({ stats }) => stats.authFailures,
   txn_log_stall_ms: ({ database }) => Math.round(database.logStalledMs),
+  failed_background_tasks: ({ bugs = [] }) => bugs.length,
   // process.memoryUsage fails on systems without /proc.
   event_loop_heap_used: () => getHeapStatistics().used_heap_size,
   event_loop_heap_limit: () => getHeapStatistics().heap_size_limit,

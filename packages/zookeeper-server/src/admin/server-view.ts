@@ -47,6 +47,10 @@ export class ServerView implements AdminView {
 
   /** Describes each problem that an operator should look at. */
   problems(): string[] {
+    return [...this.#dataProblems(), ...(this.#parts.bugs ?? [])]
+  }
+
+  #dataProblems(): string[] {
     const disks = (this.#parts.fullDirectories ?? []).map(
       path => `The disk of ${path} is full. The server exits when its reserve is used up.`,
     )

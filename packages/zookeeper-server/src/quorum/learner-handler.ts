@@ -1,6 +1,6 @@
 import { MalformedBytesError } from '@vivarium/bytes'
 import { background } from '@vivarium/platform'
-import { reportIfBug } from '@vivarium/platform/internal/base'
+import { logIfBug } from '@vivarium/platform/internal/base'
 import { continuePlan, planSync, type Sid, type SyncPlan } from '@vivarium/zab'
 import {
   counterOf,
@@ -189,7 +189,7 @@ export class LearnerHandler {
   synchronize(peerLastZxid: bigint, epoch: bigint): void {
     this.#syncSinceMs = this.#context.clock.monotonicMs()
     background(this.#synchronize(peerLastZxid, epoch), error => {
-      reportIfBug(error)
+      logIfBug(this.#context.log.named('LearnerHandler'), error)
       this.stream.close(error)
     })
   }

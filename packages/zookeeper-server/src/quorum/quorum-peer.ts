@@ -6,7 +6,7 @@ import {
   type Log,
   type Timer,
 } from '@vivarium/platform'
-import { reportIfBug } from '@vivarium/platform/internal/base'
+import { logIfBug } from '@vivarium/platform/internal/base'
 import { type Electorate, LearnerError, type PeerState, peerState, type Sid } from '@vivarium/zab'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
 import type { Clients } from '../clients/clients.ts'
@@ -431,7 +431,7 @@ export class QuorumPeer implements Voter {
       if (error instanceof CannotListen && fatalBindErrors.has(error.cause.code ?? ''))
         throw this.#cannotBind(error)
       if (error instanceof AssertionError) throw error
-      reportIfBug(error)
+      logIfBug(this.#log.named('Leader'), error)
       reason = (error as Error).message
     }
     this.#log.named('Leader').info(`Shutdown called. For the reason ${reason}`)
@@ -450,7 +450,7 @@ export class QuorumPeer implements Voter {
       const port = this.#own.isObserver ? this.#settings.values.observerMasterPort : 0
       await following.run(mastersUnder(leader, committed, port, this.#masterTurn++))
     } catch (error) {
-      reportIfBug(error)
+      logIfBug(this.#log.named('Learner'), error)
       if (this.#isStopped) return
       if (error instanceof AssertionError) throw error
       if (error instanceof LearnerError && error.exitCode !== null) throw error
