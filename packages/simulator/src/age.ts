@@ -21,14 +21,15 @@ const oldShare = 0.3
 /**
  * Draws the age of a seed's world. In an old world, clocks and counters reach their limits within the first
  * seconds. This draw does not use the world's random numbers, so it is independent of a scenario's other choices.
+ * `minHeadroom` leaves room for the requests with which a scenario prepares its run.
  */
-export function ageOf(seed: number): Age {
+export function ageOf(seed: number, minHeadroom = 1): Age {
   const chance = new Chance(seed ^ 0x5eed_a6e)
   if (!chance.happens(oldShare)) return young
   return {
     startMs: chance.pick(wallLimitsMs) - chance.between(0, 20_000),
     uptimeMs: chance.pick(uptimeLimitsMs) - chance.between(0, 20_000),
     // Group epochs advance only a few times in a run, and correlation ids hundreds of times.
-    headroom: chance.between(1, chance.pick([4, 20, 200])),
+    headroom: minHeadroom + chance.below(chance.pick([4, 20, 200])),
   }
 }

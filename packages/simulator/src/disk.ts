@@ -64,6 +64,8 @@ export class SimulatedDisk {
   readonly #chance: Chance
   readonly #root = new Folder()
   /** Locked files, and the process that holds each lock. */
+  /** The process that holds each open file. */
+  readonly #openFiles = new Set<{ life: ProcessLifetime }>()
   readonly #locks = new Map<string, ProcessLifetime>()
   /** Operations that wait while the disk hangs. */
   #held: (() => void)[] | null = null
@@ -278,6 +280,11 @@ export class SimulatedDisk {
     this.#folderOf(path).change(new Map([[basename(path), null]]))
   }
 
+  /** The number of files that the running process has open. */
+  get openFileCount(): number {
+    return [...this.#openFiles].filter(({ life }) => !life.isOver).length
+  }
+
   // ---- the interface for programs -------------------------------------------------------------------------
 
   /**
@@ -351,6 +358,8 @@ export class SimulatedDisk {
 
   #openFile(path: string, file: File, life: ProcessLifetime, isReadOnly: boolean): DiskFile {
     const close = this.#windows?.open(file, life)
+    const handle = { life }
+    this.#openFiles.add(handle)
     const settle = (writes: Parameters<File['settle']>[0]) => {
       if (!this.faults.isLying) file.settle(writes)
     }
@@ -390,7 +399,11 @@ export class SimulatedDisk {
       },
       truncate: sizeBytes => this.#timed(life, () => file.truncate(sizeBytes)),
       size: () => this.#timed(life, () => file.content.length),
-      close: () => this.#timed(life, () => close?.()),
+      close: () =>
+        this.#timed(life, () => {
+          this.#openFiles.delete(handle)
+          close?.()
+        }),
     }
   }
 

@@ -21,6 +21,11 @@ export class Timeline {
   /** A binary heap with the next event first. */
   readonly #heap: Event[] = []
 
+  /** The number of events that are scheduled and not cancelled, which are mostly timers. */
+  get pendingCount(): number {
+    return this.#heap.filter(({ task }) => task !== null).length
+  }
+
   /** Schedules a task, and returns a function that cancels it. */
   after(delayMs: number, task: () => void): () => void {
     const event: Event = {

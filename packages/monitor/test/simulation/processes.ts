@@ -130,7 +130,7 @@ export function zooKeeperServer(name: string, id: number, world: World): Simulat
 }
 
 /** Its timeouts are the defaults, because the time until an alert depends on them. */
-export function broker(id: number, world: World): SimulatedProcess<KafkaBroker> {
+export function broker(id: number, world: World, settings = {}): SimulatedProcess<KafkaBroker> {
   const host = `10.0.3.${id}`
   const process = new SimulatedProcess(`broker-${id}`, host, world, createBroker)
   installBrokerSettings(process.machine, id, host, {
@@ -142,6 +142,7 @@ export function broker(id: number, world: World): SimulatedProcess<KafkaBroker> 
     'group.initial.rebalance.delay.ms': 0,
     'replica.fetch.wait.max.ms': 3_000,
     'log.index.size.max.bytes': 4_096,
+    ...settings,
   })
   return process
 }

@@ -62,6 +62,7 @@ export class MonitoredSite {
       hasLogs = true,
       discovers = false,
       probesWrites = true,
+      brokerSettings = {},
     } = {},
   ) {
     const world = new World(seed, ageOf(seed))
@@ -75,7 +76,7 @@ export class MonitoredSite {
         world,
       ),
     )
-    this.brokers = [1, 2, 3].map(id => broker(id, world))
+    this.brokers = [1, 2, 3].map(id => broker(id, world, brokerSettings))
     this.members = [...this.servers, ...this.brokers]
     for (const member of this.members) member.zoneMs = chance.pick(zonesMs)
     for (const member of this.members) member.servesLog = isRemote

@@ -42,7 +42,7 @@ class Reshaping {
   #clients = 0
 
   constructor(seed: number) {
-    this.world = new World(seed, ageOf(seed))
+    this.world = new World(seed, ageOf(seed, 30))
     const { chance } = this.world
     const voters = chance.happens(0.6) ? chance.between(1, 3) : chance.between(1, maxVoters)
     const observers = chance.between(0, 2)

@@ -61,7 +61,7 @@ export async function live(seed: number, { areDisksLying = false }: Faults = {})
   }
   if (seed % 14 === 11) return { ...(await runLiveness(seed)), acknowledged: 0 }
   if (seed % 6 === 3) return runReshaping(seed)
-  const world = new World(seed, ageOf(seed))
+  const world = new World(seed, ageOf(seed, 30))
   const events = new Set<string>()
   const isGrouped = seed % 8 === 0
   const voters = isGrouped ? 5 : world.chance.pick(voterCounts)
