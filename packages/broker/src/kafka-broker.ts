@@ -6,7 +6,6 @@ import {
   ConfigError,
   type DirectorySetting,
   type Disk,
-  explainDiskError,
   type FileLock,
   isDiskError,
   type Log,
@@ -16,7 +15,6 @@ import {
   type Random,
 } from '@vivarium/platform'
 import { firstCount, onlyIfBug } from '@vivarium/platform/internal/base'
-import { ZooKeeperError, errorCode as zooKeeperErrorCode } from '@vivarium/zookeeper-client'
 import { type Phase, problemsOf, Readiness } from './admin/condition.ts'
 import { brokerMetrics, type ProcessUse } from './admin/metrics.ts'
 import { stoppingProgress } from './admin/stopping.ts'
@@ -73,6 +71,7 @@ import { openStore } from './settings/open-store.ts'
 import { encodePassword } from './settings/password-encoder.ts'
 import type { RemoteStore } from './settings/remote-store.ts'
 import type { BrokerSettings } from './settings.ts'
+import { explainFailure } from './explain-failure.ts'
 import { TieredStorage } from './tiering/tiered-storage.ts'
 import { TransactionCoordinator } from './transactions/coordinator.ts'
 import { HangingTransactions } from './transactions/hanging-transactions.ts'
@@ -211,7 +210,9 @@ export class KafkaBroker implements Broker {
     this.features.onReturn = id => {
       for (const channels of new Set([this.channels, this.controlChannels])) channels.returned(id)
     }
-    this.replicas = new ReplicaManager(this, error => onFailure(this.#explain(error)))
+    this.replicas = new ReplicaManager(this, error =>
+      onFailure(explainFailure(error, settings, this.#directories)),
+    )
     this.features.onPeers(() => this.replicas.led.registrationsChanged())
     this.shareStates = new ShareStateCoordinator(this)
     this.shareStore = new ShareStateStore(this, this.shareStates)
@@ -300,7 +301,7 @@ export class KafkaBroker implements Broker {
       await this.#close({ unlocks: true }).catch(secondary =>
         this.log.warn(`Cleaning up after the failed startup also failed: ${secondary}`),
       )
-      throw this.#explain(error as Error)
+      throw explainFailure(error as Error, this.settings, this.#directories)
     }
   }
 
@@ -318,21 +319,6 @@ export class KafkaBroker implements Broker {
     const [failure] = failed.values()
     if (failure !== undefined && failed.size === this.#directories.length) throw failure
     return failed
-  }
-
-  /** Adds a suggested fix to an error that missing credentials or a disk problem may have caused. */
-  #explain(error: Error): Error {
-    if (error instanceof ZooKeeperError && error.code === zooKeeperErrorCode.NOAUTH)
-      return new ConfigError({
-        key: 'zookeeper.connect',
-        value: this.settings.values['zookeeper.connect'],
-        where: this.settings.given.get('zookeeper.connect')?.where ?? this.settings.file,
-        problem: `holds a cluster whose znodes belong to another principal (${error.message})`,
-        fix: 'give this broker the same credentials or certificate as the others, or use another chroot path such as /kafka',
-      })
-    const cause = error.cause instanceof Error ? error.cause : error
-    const explained = explainDiskError(cause, this.#directories)
-    return explained === cause ? error : explained
   }
 
   /** Opens everything, and registers the broker. */

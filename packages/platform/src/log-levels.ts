@@ -1,4 +1,4 @@
-import { getOrInsert } from './base/index.ts'
+import { getOrInsert } from './base/collections.ts'
 
 /**
  * `error`: someone must act. `warn`: someone may have to act. `info`: a state has changed. `debug`:

@@ -40,7 +40,7 @@ for (const leader of ['Vivarium', 'Apache'])
     await installOldZnode(ensemble)
     const start = (id: number, isOurs: boolean) =>
       isOurs ? ensemble.start(id) : ensemble.startApache(id, classpath('apache-3.9'))
-    // Of two servers with the same history, the one with the larger id is elected.
+    // Both servers have the same history, so the larger id wins the election.
     start(1, leader !== 'Vivarium')
     start(2, leader === 'Vivarium')
     assert.equal(await ensemble.serving([1, 2]), 2)
