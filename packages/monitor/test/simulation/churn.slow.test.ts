@@ -7,7 +7,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { Admin, Cluster, GroupConsumer, Producer, TransactionalProducer } from '@vivarium/kafka-client'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
-import type { ZooKeeperServer } from '@vivarium/zookeeper-server'
+import type { ZooKeeperServer } from '../../../zookeeper-server/src/index.ts'
 import { MonitoredSite } from './site.ts'
 
 /** The longest retention below is one minute. */
