@@ -27,6 +27,7 @@ export declare class Held implements AsyncDisposable {
     readonly token: bigint;
     readonly signal: AbortSignal;
     readonly earlySignal: AbortSignal;
+    readonly workSignal: AbortSignal;
     constructor(zk: ZooKeeper, node: QueueNode);
     release(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;

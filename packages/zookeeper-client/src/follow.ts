@@ -18,6 +18,7 @@ export interface Source<T> {
 /**
  * Yields the current value of the source, and a new value after each change. Changes that arrive faster than
  * the caller consumes them are coalesced. The iteration ends when the client is closed or the signal aborts.
+ * It throws if the client ends in any other way, so that the caller does not go on with a stale value.
  */
 export async function* follow<T>(
   zk: ZooKeeper,
@@ -43,6 +44,8 @@ export async function* follow<T>(
       yield value
       if (!hasEnded()) await change
     }
+    // This rejects with the reason why the client has ended.
+    if (zk.state !== 'closed' && !signal?.aborted) await zk.connected()
   } catch (error) {
     if (zk.state !== 'closed' && !(signal?.aborted && error === signal.reason)) throw error
   } finally {

@@ -32,9 +32,12 @@ export abstract class SessionClient implements AsyncDisposable {
   #session: Session
   readonly #options: Omit<SessionOptions, 'session' | 'lastZxid'>
   readonly #renewsSession: boolean
+  /** False if the option `log` gets the session's errors. */
+  readonly #warnsOfEnd: boolean
   protected readonly hasExtensions: boolean
   readonly #identities: { scheme: string; auth: Buffer }[] = []
   #isClosed = false
+  #wasConnected = false
   readonly #chroot: string
   readonly #connectText: string
   readonly #clock: Clock
@@ -56,6 +59,7 @@ export abstract class SessionClient implements AsyncDisposable {
     this.runtime = { clock, random, log: new ClientLog(clock, options.logger ?? undefined) }
     warnOfUnknownOptions(this.runtime.log, 'ZooKeeper', options, optionNames)
     const { log = this.runtime.log.sessionLog } = options
+    this.#warnsOfEnd = options.log === undefined
     this.#maxRequestBytes = options.maxRequestBytes ?? null
     const { hosts, chroot } = parseConnectString(connect)
     this.#chroot = chroot
@@ -92,6 +96,12 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   #stateChanged(state: State): void {
+    this.#wasConnected ||= state === 'connected'
+    // The program may have no call in progress that could report the error.
+    if (state === 'auth-failed' && this.#wasConnected && this.#warnsOfEnd)
+      this.runtime.log.warn(
+        `the client has stopped for good, so its ephemeral znodes will be deleted and its watches have ended: ${this.#session.lastProblem?.message}. Create a new client with valid credentials`,
+      )
     if (state === 'expired' && this.#renewsSession && !this.#isClosed)
       this.#session = this.#begin(null, this.#session.lastZxid)
     for (const listener of [...this.#stateListeners]) guarded(() => listener(state))

@@ -17,6 +17,7 @@ import {
 import { failoverXid } from '@vivarium/zookeeper-protocol/internal'
 import { type Event, Lifecycle, type Output, type State } from './lifecycle.ts'
 import { framed, noBody, PendingRequests, type Settle } from './pending-requests.ts'
+import { isOver } from './persist.ts'
 import { searchQuorum } from './quorum-search.ts'
 import { type SaslLogin, startSasl } from './sasl-login.ts'
 import { ServerWatch } from './server-watch.ts'
@@ -140,6 +141,7 @@ export class Session {
 
   /** Sends an identity now and after each reconnect. */
   authenticate(scheme: string, auth: Buffer, settle: Settle | null): void {
+    if (isOver(this)) return settle?.(this.#refusal(), noBody)
     const identity = { scheme, auth, settle }
     this.#identities.push(identity)
     if (this.#lifecycle.phase === 'connected') this.#sendIdentity(identity)

@@ -90,3 +90,10 @@ export async function first<T>(
   for await (const value of values) if (passes(value)) return value
   throw new Error('the values have ended')
 }
+
+/** Returns all values, once they have ended. */
+export async function all<T>(values: AsyncIterable<T>): Promise<T[]> {
+  const list: T[] = []
+  for await (const value of values) list.push(value)
+  return list
+}

@@ -1,5 +1,6 @@
 import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { follow, type Source } from '../follow.ts'
+import { isOver } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 
 /**
@@ -79,6 +80,9 @@ export class BackgroundReader<T> {
 
   async close(): Promise<void> {
     this.#closing.abort()
-    await this.#running
+    await this.#running.catch(error => {
+      // The end of the client was logged, and must not make the program's shutdown fail.
+      if (!isOver(this.#zk)) throw error
+    })
   }
 }

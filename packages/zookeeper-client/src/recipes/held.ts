@@ -42,10 +42,16 @@ export class Held implements AsyncDisposable {
    * The signal stays aborted even if the session survives. To continue, call `release` and acquire again.
    */
   readonly earlySignal: AbortSignal
+  /**
+   * The signal for the holder's tasks. It aborts whenever `signal` does, and also at `release`, before a
+   * successor can start. So no task is left running if the holder leaves early, for example after an error.
+   */
+  readonly workSignal: AbortSignal
   readonly #zk: ZooKeeper
   readonly #node: QueueNode
   readonly #lost = new AbortController()
   readonly #inDoubt = new AbortController()
+  readonly #ended = new AbortController()
   readonly #stopListening: () => void
   #lossTimer: Timer | null = null
   #isReleased = false
@@ -56,6 +62,7 @@ export class Held implements AsyncDisposable {
     this.token = node.czxid
     this.signal = this.#lost.signal
     this.earlySignal = this.#inDoubt.signal
+    this.workSignal = this.#ended.signal
     this.#stopListening = zk.onState(state => this.#stateChanged(state))
     this.#stateChanged(isOfCurrentSession(zk, node) ? zk.state : 'expired')
     this.#watch()
@@ -93,10 +100,11 @@ export class Held implements AsyncDisposable {
     const reason = new Error(`${this.#node.parent} is no longer held: ${cause}`)
     this.#inDoubt.abort(reason)
     this.#lost.abort(reason)
+    this.#ended.abort(reason)
   }
 
   /**
-   * Releases the lock, lease or leadership. If the client is disconnected, this method returns immediately,
+   * Aborts `workSignal`, and releases the lock, lease or leadership. If the client is disconnected, this method returns immediately,
    * and the znode is deleted after reconnecting or when the session expires.
    *
    * Call this method even after `signal` or `earlySignal` has aborted, because the session and its znode may
@@ -104,6 +112,7 @@ export class Held implements AsyncDisposable {
    */
   async release(): Promise<void> {
     this.#isReleased = true
+    this.#ended.abort(new DOMException(`${this.#node.parent} was released`, 'AbortError'))
     this.#cancelLossTimer()
     this.#stopListening()
     await whileConnected(this.#zk, removeOwn(this.#zk, this.#node.path))

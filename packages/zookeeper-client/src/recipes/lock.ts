@@ -11,7 +11,7 @@ import { predecessor } from './queue-nodes.ts'
  * @throws A DOMException named `TimeoutError` after `timeoutMs`, or the abort reason of `signal`.
  * @example
  * await using lock = await acquireLock(zk, '/locks/report')
- * await writeReport({ fencingToken: lock.token, signal: lock.signal })
+ * await writeReport({ fencingToken: lock.token, signal: lock.workSignal })
  */
 export function acquireLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Held> {
   return acquire(zk, path, curatorLock, options, predecessor(curatorLock, kazooLock, kazooReadLock))

@@ -100,6 +100,7 @@ export class Presence implements AsyncDisposable {
    */
   async update(data: string): Promise<void> {
     bytesOf(data, this.path)
+    if (this.#isClosed) this.#zk.runtime.log.warnOnce(`${this.path} is closed, so update() has no effect`)
     await this.#steps.take(async () => {
       const before = this.#data
       this.#data = data

@@ -93,13 +93,16 @@ export function locking(site: RecipeSite): Workload {
           await work(process, kind, term)
         continue
       }
+      let tasks: AbortSignal | undefined
       try {
         const timeout = world.chance.happens(0.3) && { timeoutMs: world.chance.below(1_000) }
         await using held = await acquire(process, kind, { signal, ...timeout })
+        tasks = held.workSignal
         await work(process, kind, held)
       } catch (error) {
         if (!(error instanceof DOMException)) throw error
       }
+      if (tasks?.aborted === false) site.blame(`the tasks of ${process.name} go on after the release`)
       await process.rest(200)
     }
   })

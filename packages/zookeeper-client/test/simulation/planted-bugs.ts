@@ -87,6 +87,11 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     right: 'for (const path of data) this.#stale.data.add(path)',
     wrong: '',
   },
+  'ends a loop without an error when the credentials are rejected': {
+    file: 'zookeeper-client/src/follow.ts',
+    right: "if (zk.state !== 'closed' && !signal?.aborted) await zk.connected()",
+    wrong: '',
+  },
 }
 
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(

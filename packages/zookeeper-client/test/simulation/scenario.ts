@@ -4,6 +4,7 @@ import { clientOn } from '../../../test-support/src/simulation/during.ts'
 import { caching } from './caching.ts'
 import { configuring } from './configuring.ts'
 import { counting } from './counting.ts'
+import { end } from './ending.ts'
 import { disturb, longOutage, recover } from './faults.ts'
 import { locking } from './locking.ts'
 import { meeting } from './meeting.ts'
@@ -32,7 +33,8 @@ export const workloads: readonly ((site: RecipeSite) => Workload)[] = [
 /**
  * Simulates programs that share one kind of recipe on three servers, while servers and programs are killed,
  * paused and partitioned, replies get lost and sessions expire. Some seeds add a long outage of the
- * ensemble. Then all faults end, and the workload checks its invariants.
+ * ensemble. Then all faults end, and the workload checks its invariants. At last, one more client ends in a
+ * random manner.
  */
 export async function live(seed: number): Promise<Outcome> {
   const site = new RecipeSite(new World(seed, ageOf(seed)))
@@ -66,4 +68,5 @@ async function run(site: RecipeSite, workload: Workload): Promise<void> {
   await site.run(zk.connected())
   await workload.check(zk)
   await site.stop(workload.hosts)
+  await end(site)
 }
