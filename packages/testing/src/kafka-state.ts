@@ -16,6 +16,7 @@ import {
   errorCode,
   findCoordinator,
   metadata,
+  shareGroupDescribe,
 } from '@vivarium/kafka-protocol'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { sleep } from '@vivarium/platform'
@@ -172,10 +173,7 @@ export class KafkaState {
   /** Returns the lag of each partition that a group consumes. */
   async #behind(group: string, isExact = false): Promise<Map<string, number>> {
     const [{ type, members }] = await this.#admin.describeConsumerGroups([group])
-    if (type === 'share') {
-      const progress = await this.#admin.listShareGroupOffsets(group)
-      return new Map(progress.map(topicPartition => [partitionName(topicPartition), topicPartition.lag ?? 0]))
-    }
+    if (type === 'share') return this.#unfinishedJobs(group)
     const offsets = await this.#admin.listConsumerGroupOffsets(group, null, { requireStable: true })
     const committed = new Map(offsets.map(entry => [partitionName(entry), entry]))
     const subscribed = members.flatMap(({ metadata }) =>
@@ -191,6 +189,30 @@ export class KafkaState {
       behind.set(key, isDone ? 0 : end - offset)
     }
     return behind
+  }
+
+  /** Brokers report a partition's lag only after the first fetch. Until then, all its records count. */
+  async #unfinishedJobs(group: string): Promise<Map<string, number>> {
+    const { groups } = await this.cluster.coordinator(
+      'group',
+      group,
+      shareGroupDescribe,
+      { groupIds: [group] },
+      answer => answer.groups[0]?.errorCode ?? 0,
+    )
+    const subscribed = groups[0]!.members.flatMap(({ subscribedTopicNames }) => subscribedTopicNames)
+    const progress = await this.#admin.listShareGroupOffsets(group)
+    const started = new Map(
+      progress.filter(({ offset }) => offset >= 0).map(one => [partitionName(one), one]),
+    )
+    const names = new Set([...subscribed, ...progress.map(({ topic }) => topic)])
+    const { first, next } = await this.#boundsOf(await this.cluster.refresh([...names]))
+    return new Map(
+      [...next].map(([key, end]) => {
+        const { lag = null, offset = first.get(key)! } = started.get(key) ?? {}
+        return [key, lag ?? end - offset]
+      }),
+    )
   }
 
   /** Whether a range of offsets contains neither committed records nor records of open transactions. */

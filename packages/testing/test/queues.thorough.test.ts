@@ -24,3 +24,15 @@ test('a test sees the unfinished jobs of a queue, and waits until all are done',
   await queue.close()
   await loop
 })
+
+test('a queue that has joined its group but has not fetched yet has not caught up', async () => {
+  await using cluster = await startCluster()
+  await cluster.produce('mails', ['a', 'b', 'c'])
+  await using kafka = new Cluster({ bootstrapServers: cluster.bootstrapServers })
+  const queue = new JobQueue(kafka, { groupId: 'postmen', topics: ['mails'], startAt: 'earliest' })
+  let done = 0
+  const loop = queue.eachJob(() => done++)
+  await cluster.untilCaughtUp('postmen', { timeoutMs: 60_000 })
+  assert.equal(done, 3)
+  await Promise.all([queue.close(), loop])
+})
