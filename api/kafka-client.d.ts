@@ -450,6 +450,7 @@ export declare class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDispo
     poll(timeoutMs: number): Promise<ReceivedRecord<K, V>[]>;
     [Symbol.asyncIterator](): AsyncGenerator<ReceivedRecord<K, V>, void, void>;
     commit(offsets?: readonly PartitionOffset[]): Promise<void>;
+    get lostPartitions(): readonly $kafka_protocol.TopicPartition[];
     get groupMetadata(): Membership | null;
     get lag(): PartitionLag[];
     giveBack(records: readonly ReceivedRecord<unknown, unknown>[]): void;
@@ -478,6 +479,7 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
     onLost?: (partitions: readonly $kafka_protocol.TopicPartition[]) => void;
     onEvent?: (event: ConsumerEvent) => void;
     onLateStart?: (partition: $kafka_protocol.TopicPartition, offset: number) => void;
+    endsAtRefusal?: boolean;
 }
 export interface GroupEvent {
     clientId: string;

@@ -256,6 +256,7 @@ export interface Network {
     connect(address: Address, options: {
         timeoutMs: number;
         tls?: TlsClient | undefined;
+        signal?: AbortSignal | undefined;
     }): Promise<Connection>;
 }
 export interface OperatorPages {

@@ -8,6 +8,7 @@ import { apiByKey, apiVersions, encodeResponse, endTxn } from '@vivarium/kafka-p
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import type { VersionRange } from '../src/cluster/connection.ts'
 import { ConnectionPool, type Lane } from '../src/cluster/connection-pool.ts'
+import { ClientLog } from '../src/common/client-log.ts'
 import { ConnectionError, ServerError } from '../src/index.ts'
 
 const feature = 'transaction.version'
@@ -26,6 +27,7 @@ class Scene implements AsyncDisposable {
       clock: nodeClock,
     },
     () => null,
+    new ClientLog('test', nodeClock, false),
   )
   readonly #server = createServer(socket => {
     const frames = new FrameDecoder(1024)

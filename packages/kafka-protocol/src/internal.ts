@@ -19,7 +19,7 @@ export {
   skipDamaged,
   traceProducers,
 } from './broker-extensions.ts'
-export { lz4 } from './compression/codecs.ts'
+export { lz4, MissingCodecError } from './compression/codecs.ts'
 export { zstdFrameEnd } from './compression/zstd.ts'
 export { EncodedTopics } from './encoded-topics.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'

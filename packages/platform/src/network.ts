@@ -16,9 +16,12 @@ export interface Network {
   ): Promise<Listener>
   /**
    * Connects to an address, the TLS handshake included. Rejects if that fails or takes longer than
-   * `timeoutMs`.
+   * `timeoutMs`. An implementation may also end the attempt when `signal` aborts.
    */
-  connect(address: Address, options: { timeoutMs: number; tls?: TlsClient | undefined }): Promise<Connection>
+  connect(
+    address: Address,
+    options: { timeoutMs: number; tls?: TlsClient | undefined; signal?: AbortSignal | undefined },
+  ): Promise<Connection>
 }
 
 export interface Address {

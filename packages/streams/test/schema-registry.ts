@@ -18,7 +18,9 @@ const server = createServer(async (request, response) => {
     return index < 0 ? null : { id: index + 1, schema: schemas[index]!.schema }
   }
   const found = answer()
-  response.writeHead(found === null ? 404 : 200).end(JSON.stringify(found ?? { message: 'not found' }))
+  response
+    .writeHead(found === null ? 404 : 200)
+    .end(JSON.stringify(found ?? { error_code: 40403, message: 'not found' }))
 })
 server.listen(0, '127.0.0.1', () =>
   parentPort!.postMessage(`http://127.0.0.1:${(server.address() as AddressInfo).port}`),

@@ -93,8 +93,8 @@ export class Cluster implements AsyncDisposable {
       network,
       clock,
     }
-    this.#pool = new ConnectionPool(settings, () => this.#verifier())
     this.#log = new ClientLog(this.clientId, clock, options.logger ?? undefined)
+    this.#pool = new ConnectionPool(settings, () => this.#verifier(), this.#log)
     this.#dialer = new Dialer(bootstrap, options.rebootstrap, this.#pool, this.#log)
     const { requestTimeoutMs } = this
     const parts = { clock, requestTimeoutMs, pool: this.#pool, brokers: () => this.#brokers }
@@ -485,7 +485,10 @@ export class Cluster implements AsyncDisposable {
     return sleep(this.clock, ms, this.#closing.signal)
   }
 
-  /** Closes all connections. Unanswered requests are rejected. */
+  /**
+   * Closes all connections. Unanswered requests are rejected. Brokers get 5 s to read the records that were
+   * already sent with `acks: 0`.
+   */
   async close(): Promise<void> {
     this.#closing.abort()
     this.#silentBrokers.stop()

@@ -1,4 +1,5 @@
 import { formatAddress } from '@vivarium/platform'
+import type { ClientLog } from '../common/client-log.ts'
 import { ConnectionError, KafkaError } from '../common/errors.ts'
 import {
   type Address,
@@ -20,6 +21,8 @@ const sharedLanes: readonly Lane[] = ['control', 'admin', 'fetch', 'produce']
  * records with `acks: 0`.
  */
 const minIdleMs = 1_000
+/** How long closing a connection waits until its broker has read the records with `acks: 0`. */
+const lingerMs = 5_000
 
 /**
  * Returns a function that verifies the cluster id on a new connection, or null if the client does not know
@@ -31,6 +34,9 @@ type Verifier = () => ((connection: BrokerConnection) => Promise<void>) | null
 export class ConnectionPool {
   readonly #settings: ConnectionSettings
   readonly #verifier: Verifier
+  readonly #log: ClientLog
+  /** The latest confirmation of each connection. Producers share connections, and so their confirmations. */
+  readonly #confirmations = new WeakMap<BrokerConnection, Promise<void>>()
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
   readonly #opened = new WeakMap<Promise<BrokerConnection>, BrokerConnection>()
   /**
@@ -48,7 +54,8 @@ export class ConnectionPool {
   /** The newest features that a broker has reported. */
   features: ClusterFeatures = { epoch: -1, levels: new Map() }
 
-  constructor(settings: ConnectionSettings, verifier: Verifier) {
+  constructor(settings: ConnectionSettings, verifier: Verifier, log: ClientLog) {
+    this.#log = log
     this.#settings = settings
     this.#verifier = verifier
   }
@@ -151,12 +158,13 @@ export class ConnectionPool {
     // Callers share the failure of an attempt. Otherwise each would wait for the timeouts of all before it.
     const open = await known
     if (open !== undefined && !open.isClosed && !open.isOutdated) return open
+    if (open?.hasUnconfirmed) await this.confirmWrites([open], lingerMs)
     open?.close()
     if (this.#isClosed) throw new KafkaError('the client is closed')
     const aborter = new AbortController()
     const { signal } = aborter
     this.#aborters.set(key, aborter)
-    // A connection attempt to a silent host cannot be cancelled, but callers can stop waiting for it.
+    // Not every network can cancel a connection attempt, but callers can stop waiting for it.
     return new Promise((resolve, reject) => {
       signal.addEventListener('abort', () => reject(signal.reason))
       this.#open(address, signal).then(resolve, reject)
@@ -191,9 +199,26 @@ export class ConnectionPool {
     if (hasGained) for (const pooled of this.#connections.values()) this.#opened.get(pooled)?.doubtVersions()
   }
 
+  /**
+   * Waits until the brokers have read the records that were written to these connections with `acks: 0`. A
+   * failure is only logged, because such records have no guarantee.
+   */
+  async confirmWrites(connections: readonly BrokerConnection[], timeoutMs: number): Promise<void> {
+    const warn = (cause: Error) =>
+      this.#log.warn(new KafkaError(`the last records with acks: 0 may be lost: ${cause.message}`, { cause }))
+    for (const connection of connections)
+      if (connection.hasUnconfirmed)
+        this.#confirmations.set(connection, connection.confirm(timeoutMs).catch(warn))
+    await Promise.all(connections.map(connection => this.#confirmations.get(connection)))
+  }
+
   /** Closes all connections. Unanswered requests are rejected. */
   async close(): Promise<void> {
     this.#isClosed = true
+    const unconfirmed = [...this.#connections.values()]
+      .flatMap(pooled => this.#opened.get(pooled) ?? [])
+      .filter(connection => connection.hasUnconfirmed)
+    if (unconfirmed.length > 0) await this.confirmWrites(unconfirmed, lingerMs)
     for (const [key, aborter] of this.#aborters) {
       const [address] = key.split(' ')
       aborter.abort(new ConnectionError(`the connection to ${address} was closed by this client`))

@@ -10,6 +10,7 @@ import {
   type Fields,
   type Infer,
   MissingFieldError,
+  metadata,
   produce,
   type Sasl,
   saslAuthenticate,
@@ -113,6 +114,8 @@ export class BrokerConnection {
   #hasServed = false
   /** Whether the cluster has gained a feature since this connection learned its versions. */
   #hasOldVersions = false
+  /** Whether `send` has written requests that the broker may not have read yet. */
+  #hasUnconfirmed = false
   #closed: Error | null = null
   /** The client's quota is exceeded until this time, so the broker serves no request before it (KIP-219). */
   #quietUntilMs = 0
@@ -159,8 +162,8 @@ export class BrokerConnection {
   }
 
   /**
-   * Opens a connection. Aborting `signal` closes the connection, with the abort reason as the error. An abort
-   * during dialling takes effect once the socket is open.
+   * Opens a connection. Aborting `signal` ends the dialling, or closes the connection with the abort reason as
+   * the error.
    */
   static async open(
     address: Address,
@@ -168,7 +171,7 @@ export class BrokerConnection {
     signal?: AbortSignal,
   ): Promise<BrokerConnection> {
     const sasl = settings.sasl && (await mechanismOf(settings.sasl, settings.clock))
-    const broker = new BrokerConnection(address, await connect(address, settings), settings)
+    const broker = new BrokerConnection(address, await connect(address, settings, signal), settings)
     if (signal?.aborted) broker.#fail(signal.reason)
     signal?.addEventListener('abort', () => broker.#fail(signal.reason))
     try {
@@ -305,6 +308,25 @@ export class BrokerConnection {
     if (version === null) throw this.#lacks(api)
     const header = { correlationId: this.#takeCorrelationId(), clientId: this.#clientId }
     this.#write(encodeRequestPieces(api, version, header, body))
+    this.#hasUnconfirmed = true
+  }
+
+  /**
+   * Whether closing this connection could lose requests of `send`, and nobody waits for them yet.
+   * @internal
+   */
+  get hasUnconfirmed(): boolean {
+    return this.#hasUnconfirmed && this.#closed === null
+  }
+
+  /**
+   * Waits until the broker has read the requests of `send`. A broker serves a connection's requests in order,
+   * so its answer to any later request proves that.
+   * @internal
+   */
+  async confirm(timeoutMs: number): Promise<void> {
+    this.#hasUnconfirmed = false
+    await this.request(metadata, { topics: [], allowAutoTopicCreation: false }, timeoutMs)
   }
 
   #takeCorrelationId(): number {
@@ -440,12 +462,16 @@ export class BrokerConnection {
   }
 }
 
-async function connect(address: Address, settings: ConnectionSettings): Promise<Connection> {
+async function connect(
+  address: Address,
+  settings: ConnectionSettings,
+  signal?: AbortSignal,
+): Promise<Connection> {
   const { network, tls, openSocket, connectTimeoutMs: timeoutMs } = settings
   if (openSocket !== undefined) return connectWith(openSocket, address, timeoutMs)
-  if (tls !== undefined) return connectTls(address, tls, timeoutMs)
+  if (tls !== undefined) return connectTls(address, tls, timeoutMs, signal)
   try {
-    return await network.connect(address, { timeoutMs })
+    return await network.connect(address, { timeoutMs, signal })
   } catch (error) {
     throw new ConnectionError(`${address.host}:${address.port}: ${(error as Error).message}`, error)
   }

@@ -49,6 +49,7 @@ export function connectTls(
   { host, port }: Address,
   tls: TlsOptions | true,
   timeoutMs: number,
+  signal?: AbortSignal,
 ): Promise<Connection> {
   // Loaded only for connections with TLS, so that programs without them start faster.
   const { connect } = process.getBuiltinModule('node:tls')
@@ -73,9 +74,12 @@ export function connectTls(
       )
     }
     const timer = setTimeout(() => refuse(new Error(`no connection within ${timeoutMs} ms`)), timeoutMs)
+    const cancel = () => refuse(signal!.reason)
+    signal?.addEventListener('abort', cancel)
     socket.once('error', refuse)
     socket.once('secureConnect', () => {
       clearTimeout(timer)
+      signal?.removeEventListener('abort', cancel)
       socket.off('error', refuse)
       socket.setNoDelay(true)
       resolve(connectionOver(socket))

@@ -33,6 +33,9 @@ export class DamagedRecordsError extends KafkaError {
   }
 }
 
+/** This machine lacks the codec of some records. They are sound, so a reader must not skip them. */
+export class CodecError extends KafkaError {}
+
 /** A broker could not be reached, or the connection broke before it answered. */
 export class ConnectionError extends KafkaError {
   override name = 'ConnectionError'

@@ -7,8 +7,9 @@ import {
   decodeRecords,
   decompress,
 } from '@vivarium/kafka-protocol'
+import { MissingCodecError } from '@vivarium/kafka-protocol/internal'
 import type { Decompressed } from './codecs.ts'
-import { DamagedRecordsError } from './errors.ts'
+import { CodecError, DamagedRecordsError } from './errors.ts'
 import type { Header, TimestampType } from './records.ts'
 
 /**
@@ -77,7 +78,7 @@ export class RecordCursor {
   /**
    * Moves to the next record. Returns false at the end. Throws a DamagedRecordsError if a batch cannot be
    * read; the next call continues after that batch. Throws a CorruptBatchError if the next batch cannot be
-   * found.
+   * found, and a CodecError if this machine lacks the batch's codec.
    */
   next(): boolean {
     for (;;) {
@@ -98,6 +99,7 @@ export class RecordCursor {
   #leaveBatch(error: Error): Error {
     if (!(error instanceof MalformedBytesError || error instanceof CorruptBatchError)) return error
     this.#left = 0
+    if (error.cause instanceof MissingCodecError) return new CodecError(error.message, { cause: error.cause })
     const { baseOffset, lastOffset } = this.#batches
     const firstOffset = Math.max(baseOffset, this.#from, this.#soundOffset + 1)
     this.offset = lastOffset

@@ -63,7 +63,8 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   onAssigned?: (partitions: readonly TopicPartition[]) => void
   /**
    * Called before the consumer gives up partitions. At that point, the application has processed its records
-   * from those partitions, but the offsets are not committed yet.
+   * from those partitions, but the offsets are not committed yet. If the callback throws, they stay
+   * uncommitted.
    */
   onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>
   /**
@@ -78,6 +79,11 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
    * @internal
    */
   onLateStart?: (partition: TopicPartition, offset: number) => void
+  /**
+   * Whether a missing ACL ends `eachBatch` at once, as it does in kafkajs.
+   * @internal
+   */
+  endsAtRefusal?: boolean
 }
 
 /** The options with their defaults, and with topics reduced to their names. */
@@ -117,6 +123,7 @@ const optionNames: OptionNames<GroupConsumerOptions> = {
   onLost: true,
   onEvent: true,
   onLateStart: true,
+  endsAtRefusal: true,
   ...fetchOptionNames,
 }
 

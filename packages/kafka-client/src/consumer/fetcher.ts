@@ -22,6 +22,7 @@ export class Fetcher {
   readonly #stalled = new Set<Position>()
   readonly #lagTimer: Timer
   #failure: Error | null = null
+  #refusal: Error | null = null
   #isWithholding = false
   #isInterrupted = false
 
@@ -67,9 +68,41 @@ export class Fetcher {
     return this.#reader.knownEndOf(position)?.offset ?? position.endOffset
   }
 
+  get hasFailed(): boolean {
+    return this.#failure !== null
+  }
+
+  /** Makes all further calls of `take` throw. */
   fail(error: Error): void {
     this.#failure ??= error
     this.#reader.wake()
+  }
+
+  /** Makes the next call of `take` throw. */
+  report(error: Error): void {
+    this.#refusal ??= error
+    this.#reader.wake()
+  }
+
+  /** Drops the errors that were not thrown yet. Those that still apply will occur again. */
+  forgetRefusals(): void {
+    this.#refusal = null
+    this.#reader.forgetFailure()
+  }
+
+  /**
+   * Like `take`, for loops, which an error would end: outlasts refusals that pass. If the consumer has never
+   * fetched, its configuration is probably wrong, so the first refusal is thrown.
+   */
+  async takePatiently(timeoutMs: number, partitions?: number): Promise<Batch[]> {
+    const { options, refusals } = this.#context
+    try {
+      return await this.take(timeoutMs, partitions)
+    } catch (error) {
+      const mayWait = this.#reader.hasFetched && !this.hasFailed && options.endsAtRefusal !== true
+      if (!mayWait || !refusals.tolerate(error)) throw error
+      return []
+    }
   }
 
   /**
@@ -82,7 +115,9 @@ export class Fetcher {
     const max = { records: options.maxRecords ?? Number.POSITIVE_INFINITY, partitions }
     const deadlineMs = cluster.clock.monotonicMs() + timeoutMs
     for (let isLate = false; ; ) {
-      if (this.#failure !== null) throw this.#failure
+      const problem = this.#failure ?? this.#refusal
+      this.#refusal = null
+      if (problem !== null) throw problem
       const batches = this.#isWithholding ? [] : this.#inbox.take(max)
       for (const { position, records } of batches) events.consumed(position, records.length)
       if (batches.length > 0 || isLate || this.#context.isClosing || this.#isInterrupted) return batches

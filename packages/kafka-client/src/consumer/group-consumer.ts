@@ -1,14 +1,17 @@
-import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
+import { Refusals } from '../cluster/refusals.ts'
 import { TopicWatch } from '../cluster/topic-watch.ts'
+import { Callbacks } from '../common/callbacks.ts'
 import { checkOffset } from '../common/checks.ts'
 import { Condition } from '../common/condition.ts'
 import type { PartitionLag } from '../common/diagnostics.ts'
-import { isRetriable, KafkaError } from '../common/errors.ts'
+import { KafkaError } from '../common/errors.ts'
+import { faultOf } from '../common/faults.ts'
 import type { Membership, PartitionOffset, ReceivedRecord, TopicPartition } from '../common/records.ts'
 import { TimeSlicer } from '../common/time-slicer.ts'
 import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
-import type { Decoder, WithTopics } from '../formats/decoding.ts'
+import { type Decoder, DecoderError, type WithTopics } from '../formats/decoding.ts'
 import { consumerSettingsOf, type GroupConsumerOptions } from './consumer-options.ts'
 import type { ConsumerContext } from './context.ts'
 import { Fetcher } from './fetcher.ts'
@@ -33,9 +36,8 @@ const leaveGraceMs = 2_000
 
 /** Timeout of each poll that a `for await` loop makes. The loop polls again, so any value works. */
 const iterationPollMs = 10_000
-
-/** The loop from which the program's function is called. */
-const calling = new AsyncLocalStorage<RecordLoop>()
+/** The delay before a `for await` loop asks an unavailable schema registry again. */
+const schemaRetryMs = 1_000
 
 /**
  * Reads topics as a member of a consumer group. `eachRecord` and `eachBatch` pass the records to a handler,
@@ -51,7 +53,9 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #context: ConsumerContext
   readonly #commits: OffsetCommits
   readonly #fetcher: Fetcher
+  readonly #rebalancer: Rebalancer
   readonly #member: Member
+  #lostPartitions: readonly TopicPartition[] = []
   #polled: Work | null = null
   #loop: RecordLoop | null = null
   /** Whether a `for await` loop reads from this consumer. */
@@ -76,17 +80,21 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       topics: new TopicWatch(cluster, settings.topics, mustAssign => mustAssign && this.#member.rejoin()),
       watchdog: new PollWatchdog(cluster.clock, hangs => this.#setStuck(hangs)),
       timeSlicer: new TimeSlicer(cluster.clock),
+      callbacks: new Callbacks(),
+      refusals: new Refusals(cluster),
       changes: new Condition(cluster.clock),
       isReadCommitted: settings.isReadCommitted === true,
       isAllPaused: false,
       isClosing: false,
+      isStopped: false,
       membership: () => this.#member.membership,
-      fail: error => this.#fetcher.fail(error),
+      fail: error => this.#fail(error),
     }
     this.#context = context
     this.#commits = new OffsetCommits(context)
     this.#fetcher = new Fetcher(context, this.#commits)
     const rebalancer = new Rebalancer(context, this.#fetcher, this.#commits)
+    this.#rebalancer = rebalancer
     this.#member =
       options.protocol === 'consumer'
         ? new ConsumerMember(context, rebalancer)
@@ -94,6 +102,17 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     context.watchdog.limit(settings.maxPollIntervalMs)
     this.#member.run().catch(context.fail)
     cluster.closing.addEventListener('abort', this.#stop)
+    if (cluster.isClosed) this.#stop()
+  }
+
+  #fail(error: Error): void {
+    if (faultOf(error) === 'refusal') return this.#fetcher.report(error)
+    const mustLeave = !this.#fetcher.hasFailed && !this.#context.cluster.isClosed
+    this.#fetcher.fail(error)
+    if (!mustLeave) return
+    // This consumer will never read again, so other members must get its partitions.
+    this.#rebalancer.lose()
+    this.#member.close().catch(this.#context.fail)
   }
 
   #setStuck(isStuck: boolean): void {
@@ -107,10 +126,12 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /**
    * Calls a handler for each record, until the consumer is closed. The records of one partition are processed
-   * in order, and different partitions are processed concurrently.
+   * in order, and different partitions are processed concurrently. If the consumer is already closed, resolves
+   * without calling the handler.
    *
    * @throws {KafkaError} If a record exhausts its retries and `deadLetters` is not set. The handler's error
    *   is the `cause`. The consumer commits the earlier records and leaves the group.
+   * @throws {ServerError} If the brokers deny access from the start, or for longer than `retryForMs`.
    * @example await consumer.eachRecord(({ value }) => save(value), { retries: 3, deadLetters: 'orders-dlq' })
    */
   eachRecord(
@@ -142,24 +163,30 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     if (this.#loop !== null) throw new KafkaError('this consumer is already running eachRecord or eachBatch')
     this.#checkNotIterating()
     checkProcessingOptions(this.#context.cluster, options)
+    if (this.#leaving !== null) return this.#leaving
+    this.#fetcher.forgetRefusals()
     this.#endPoll()
-    const loop = new RecordLoop(this.#context, this.#fetcher, this.#commits, process, {
-      ...options,
-      isSingle,
-    })
+    const { callbacks } = this.#context
+    const call: Processor = (records, attempt) => callbacks.run(() => process(records, attempt))
+    const loop = new RecordLoop(this.#context, this.#fetcher, this.#commits, call, { ...options, isSingle })
     this.#loop = loop
-    this.#running = calling.run(loop, () => loop.run())
+    this.#running = loop.run()
     try {
-      await this.#running
+      await this.#untilCutOff(this.#running)
       await this.#leaving
     } catch (error) {
-      if (this.#leaving === null) await this.#suspend()
+      if (this.#leaving === null) await this.#untilCutOff(this.#suspend())
       throw error
     } finally {
-      await this.#commits.leaveTo(null)
+      await this.#untilCutOff(this.#commits.leaveTo(null))
       this.#loop = null
       this.#context.watchdog.limit(this.#context.options.maxPollIntervalMs)
     }
+  }
+
+  /** Waits for work, but no longer than `close` does. */
+  #untilCutOff(work: Promise<void>): Promise<void> {
+    return Promise.race([work, this.#cutOff.promise])
   }
 
   /**
@@ -180,6 +207,8 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    *
    * @throws {DamagedRecordsError} If a record cannot be read or decoded. To skip the record, `seek` to the
    *   error's `nextOffset`.
+   * @throws {ServerError} Once for each request that the brokers refuse, such as an automatic commit without
+   *   its ACL. The consumer goes on when the refusals end.
    * @throws {KafkaError} If `eachRecord`, `eachBatch` or a `for await` loop is using this consumer.
    * @example for (const { value } of await consumer.poll(1_000)) await save(value)
    */
@@ -193,7 +222,9 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   async #poll(timeoutMs: number): Promise<ReceivedRecord<K, V>[]> {
     this.#endPoll()
     await this.#context.timeSlicer.next()
-    const batches = await this.#fetcher.take(timeoutMs)
+    const batches = await (this.#isIterating
+      ? this.#fetcher.takePatiently(timeoutMs)
+      : this.#fetcher.take(timeoutMs))
     if (batches.length > 0) this.#watch(batches.map(({ position }) => position))
     const records = batches.length === 1 ? batches[0]!.records : batches.flatMap(batch => batch.records)
     const { decoder } = this.#context.options
@@ -292,7 +323,11 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     if (error === null) return decoded
     this.giveBack(records.slice(decoded.length))
     if (decoded.length > 0) return decoded
-    throw isRetriable(error) ? error : undecodable(records[0]!, error)
+    if (!(error instanceof DecoderError)) throw undecodable(records[0]!, error)
+    if (!this.#isIterating || !error.isRetriable) throw error
+    logOf(this.#context.cluster).retrying(error)
+    await this.#context.changes.until(() => this.#context.isClosing || this.#context.isStopped, schemaRetryMs)
+    return []
   }
 
   /** Another call means that the program has processed the records of the last one. */
@@ -312,6 +347,9 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * offset of the next record to read. Without an argument, the records of the latest `poll` count as
    * processed only if automatic commits are disabled (`commits: false`).
    *
+   * Without an argument, partitions that the consumer has lost before the call are left out, with a warning.
+   * `lostPartitions` then lists them.
+   *
    * @throws {ServerError} ILLEGAL_GENERATION if a partition now belongs to another member.
    * @throws {KafkaError} If a partition was never assigned to this consumer, or the consumer is closed.
    * @example await consumer.commit([{ topic: 'orders', partition: 0, offset: record.offset + 1 }])
@@ -327,6 +365,17 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       else this.#finishPolled()
     }
     await this.#commits.now(explicit)
+    this.#lostPartitions =
+      explicit === undefined && !this.#commits.areTransactional ? this.#commits.takeMissed() : []
+    if (this.#lostPartitions.length > 0) this.#context.events.notCommitted(this.#lostPartitions)
+  }
+
+  /**
+   * The partitions that the latest successful `commit` has left out, because the consumer had lost them. Their
+   * next owner processes the uncommitted records again.
+   */
+  get lostPartitions(): readonly TopicPartition[] {
+    return this.#lostPartitions
   }
 
   /** This member's id and generation, for `sendOffsets` of a transaction; null while the group rebalances. */
@@ -401,7 +450,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * returned records count as processed.
    *
    * After `timeoutMs`, the signals of running handlers are aborted, and their records will be delivered
-   * again. The final commit then gets two more seconds.
+   * again. The final commit then gets two more seconds, and `eachRecord` resolves no later than this call.
    *
    * @example process.once('SIGTERM', () => consumer.close({ timeoutMs: 20_000 }))
    */
@@ -410,8 +459,8 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     if (this.#loop === null && this.#leaving === null && !this.#isIterating) this.#finishPolled()
     const leaving = this.#leave()
     if (timeoutMs < Number.POSITIVE_INFINITY) void this.#limit(leaving, timeoutMs)
-    // The function may close the consumer, too, but must not wait for its own end.
-    if (this.#loop === null || calling.getStore() !== this.#loop) await leaving
+    // A handler or `onRevoked` may close the consumer, too, but must not wait for its own end.
+    if (!this.#context.callbacks.isInside) await leaving
   }
 
   async #limit(leaving: Promise<void>, timeoutMs: number): Promise<void> {
@@ -422,6 +471,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#context.events.warn(
       'close() has timed out before the commit was confirmed, so some records may be processed again',
     )
+    this.#loop?.cutOff()
     this.#stop()
     this.#cutOff.resolve()
   }
@@ -441,14 +491,14 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   #leave(): Promise<void> {
-    this.#leaving ??= Promise.race([this.#end(), this.#cutOff.promise])
+    this.#leaving ??= this.#untilCutOff(this.#end())
     return this.#leaving
   }
 
   async #end(): Promise<void> {
     this.#loop?.stop()
     // The caller of the loop gets its error.
-    await this.#running?.catch(() => {})
+    if (this.#running !== null) await this.#untilCutOff(this.#running.catch(() => {}))
     this.#context.isClosing = true
     this.#fetcher.interrupt()
     await this.#member.close()
@@ -459,6 +509,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #stop = (): void => {
     const { cluster, positions, watchdog, topics, changes, fail } = this.#context
     cluster.closing.removeEventListener('abort', this.#stop)
+    this.#context.isStopped = true
     if (cluster.isClosed) fail(new KafkaError('the client is closed'))
     positions.all.forEach(abortWork)
     this.#commits.stop()

@@ -73,6 +73,12 @@ export class GroupEvents {
     else logOf(this.#cluster).info(`group ${this.source.groupId}: ${type} ${listOf(partitions)}`)
   }
 
+  notCommitted(partitions: readonly TopicPartition[]): void {
+    this.warn(
+      `commit() has left out ${listOf(partitions)}, which this consumer had lost; their last records will be processed again`,
+    )
+  }
+
   /** Publishes the lag until the timer is cancelled. */
   watchLag(lagOf: () => PartitionLag[]): Timer {
     return this.#cluster.clock.every(lagIntervalMs, () => {

@@ -1,5 +1,5 @@
 import { pushTo } from '@vivarium/platform/internal/base'
-import { DamagedRecordsError, type KafkaError } from '../common/errors.ts'
+import { CodecError, DamagedRecordsError, type KafkaError } from '../common/errors.ts'
 import type { ReceivedRecord, TopicPartition } from '../common/records.ts'
 import type { Fetched } from './partition-reader.ts'
 import type { Position, Positions } from './progress/positions.ts'
@@ -160,6 +160,7 @@ function unpack(
 }
 
 function damaged({ topic, partition, next }: Position, nextOffset: number, error: unknown): KafkaError {
+  if (error instanceof CodecError) return error
   const cause = (error instanceof DamagedRecordsError ? error.cause : error) as Error
   return new DamagedRecordsError(`${topic}-${partition}: `, { firstOffset: next, nextOffset }, cause)
 }

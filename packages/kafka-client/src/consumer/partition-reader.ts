@@ -80,6 +80,7 @@ export class PartitionReader {
   #answers = 0
   #isRefreshing = false
   #isClosed = false
+  #hasFetched = false
   #shortWaitMs = shortestWaitMs
 
   constructor(cluster: Cluster, options: ReaderOptions = {}) {
@@ -170,6 +171,16 @@ export class PartitionReader {
    */
   knownEndOf({ topic, partition }: TopicPartition): KnownEnd | null {
     return this.#reading.get(`${topic} ${partition}`)?.knownEnd ?? null
+  }
+
+  /** @internal Whether a broker has ever let this reader fetch a partition. */
+  get hasFetched(): boolean {
+    return this.#hasFetched
+  }
+
+  /** @internal Drops the error that the next `take` would throw. */
+  forgetFailure(): void {
+    this.#failure = null
   }
 
   /** Resolves to all fetched records as soon as there are any, or to an empty array after `timeoutMs`. */
@@ -441,6 +452,7 @@ export class PartitionReader {
       const reading = this.#reading.get(`${topic} ${part.partitionIndex}`)
       // Skips partitions that were removed, or moved to another offset, after the request was sent.
       if (reading === undefined || !waiting.has(reading)) continue
+      this.#hasFetched ||= part.errorCode === 0
       if (part.errorCode === 0) reading.knownEnd = { offset: part.highWatermark, atMs }
       await this.#take(reading, part)
     }

@@ -4,11 +4,11 @@ import { checkOptionNames } from '../cluster/internals.ts'
 import { availableOffsets, offsetsOf } from '../cluster/log-offsets.ts'
 import { TopicWatch } from '../cluster/topic-watch.ts'
 import { checkList } from '../common/checks.ts'
-import { DamagedRecordsError, isRetriable } from '../common/errors.ts'
+import { DamagedRecordsError, KafkaError } from '../common/errors.ts'
 import type { OptionNames } from '../common/options.ts'
 import type { PartitionOffset, ReceivedRecord, TopicPartition } from '../common/records.ts'
 import { byPartition } from '../common/records.ts'
-import { Decoder, isTypedTopic, type ReadableTopic } from '../formats/decoding.ts'
+import { Decoder, DecoderError, isTypedTopic, type ReadableTopic } from '../formats/decoding.ts'
 import { type FetchOptions, fetchOptionNames, type ReaderOptions, readerOptionsOf } from './fetch-options.ts'
 import { findNewest } from './newest-records.ts'
 import { type Fetched, PartitionReader } from './partition-reader.ts'
@@ -48,6 +48,7 @@ const readFromNames: OptionNames<ReadFrom> = { topic: true, last: true, offsets:
  *
  * @throws {ServerError} UNKNOWN_TOPIC_OR_PARTITION if a topic does not exist when reading starts.
  * @throws {DamagedRecordsError} If a record cannot be read or decoded.
+ * @throws {KafkaError} With `untilEnd`, if the client is closed before the end.
  * @example
  * for await (const records of readTopics(cluster, [{ topic: 'orders', last: 10 }], { untilEnd: true }))
  *   console.log(records)
@@ -72,23 +73,25 @@ export async function* readTopics<K = Buffer, V = Buffer>(
     }
   })
   const batches = readBytes(cluster, named, options)
-  yield* (decoder === null ? batches : decodeBatches(cluster, decoder, batches)) as AsyncGenerator<
-    ReceivedRecord<K, V>[]
-  >
+  yield* (
+    decoder === null ? batches : decodeBatches(cluster, decoder, batches, options.signal)
+  ) as AsyncGenerator<ReceivedRecord<K, V>[]>
 }
 
 async function* decodeBatches(
   cluster: Cluster,
   decoder: Decoder,
   batches: AsyncIterable<ReceivedRecord[]>,
+  signal: AbortSignal | undefined,
 ): AsyncGenerator<ReceivedRecord<unknown, unknown>[]> {
   for await (const records of batches) {
     const { decoded, error } = await cluster.retry(async () => {
       const result = await decoder.decodeAll(records)
-      if (isRetriable(result.error)) throw result.error
+      if (result.error instanceof DecoderError && !signal?.aborted) throw result.error
       return result
     })
     if (decoded.length > 0) yield decoded
+    if (error instanceof DecoderError) return
     if (error !== null) throw undecodable(records[decoded.length]!, error)
   }
 }
@@ -162,6 +165,8 @@ async function* readBytes(
         }
       if (records.length > 0) yield records
     }
+    if (untilEnd && open.size > 0 && signal?.aborted !== true)
+      throw new KafkaError(`the client was closed before the end of ${names.join(', ')} was read`)
   } finally {
     signal?.removeEventListener('abort', wake)
     cluster.closing.removeEventListener('abort', close)

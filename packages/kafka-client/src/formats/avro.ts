@@ -1,6 +1,8 @@
 import { parseExact } from '@vivarium/platform/internal/base'
 import type { Schema } from 'avsc'
+import { asError } from '../common/errors.ts'
 import { AvroCodec } from './avro-codec.ts'
+import { DecoderError } from './decoding.ts'
 import type { Format } from './formats.ts'
 import { registeredFormat } from './registered-format.ts'
 import type { SchemaRegistry } from './registry.ts'
@@ -39,6 +41,18 @@ function formatOf(session: RegistrySession, subject: string, schema: Schema | un
     const latest = yield* session.latest(subject)
     return { id: latest.id, codec: new AvroCodec(parseExact(latest.schema) as Schema) }
   })
+  // A record is not at fault if the reader's own schema is missing or invalid. The subject can still get one.
+  const lacksReader = (cause: unknown): never => {
+    const problem = `the schema for reading ${subject} is unusable: ${asError(cause).message}`
+    throw new DecoderError(problem, { isRetriable: schema === undefined, cause })
+  }
+  const readerCodec = () => {
+    try {
+      return schema === undefined ? written.get().codec : givenCodec()
+    } catch (error) {
+      return lacksReader(error)
+    }
+  }
   const writers = new Map<number, Lazy<AvroCodec>>()
   const writerOf = (id: number) => writers.get(id) ?? remember(writers, id, loadWriter(id))
   const loadWriter = (id: number) =>
@@ -55,13 +69,12 @@ function formatOf(session: RegistrySession, subject: string, schema: Schema | un
     prepareDeserialize: (bytes, start, end) => {
       if (!hasId(bytes, start, end)) return undefined
       const writer = writerOf(readId(bytes, start, end))
-      const loading = schema === undefined ? written.prepare() : undefined
-      return loading?.then(() => writer.prepare()) ?? writer.prepare()
+      const prepareReader = () => (schema === undefined ? written.prepare()?.catch(lacksReader) : undefined)
+      return writer.prepare()?.then(prepareReader) ?? prepareReader()
     },
     deserialize: (bytes, start, end) => {
-      const id = readId(bytes, start, end)
-      const reader = schema === undefined ? written.get().codec : givenCodec()
-      return reader.read(bytes.subarray(start + headBytes, end), writerOf(id).get())
+      const writer = writerOf(readId(bytes, start, end)).get()
+      return readerCodec().read(bytes.subarray(start + headBytes, end), writer)
     },
   }
 }

@@ -1,4 +1,4 @@
-import { asError, isRetriable, NonRetriableError } from '../common/errors.ts'
+import { asError, isRetriable, KafkaError, NonRetriableError } from '../common/errors.ts'
 import type { ReceivedRecord } from '../common/records.ts'
 import type { Format } from './formats.ts'
 
@@ -24,7 +24,16 @@ export function isTypedTopic(topic: unknown): topic is ReadableTopic<unknown, un
   )
 }
 
-/** Decodes the records of typed topics. Throws a NonRetriableError for a record that cannot be decoded. */
+/**
+ * Decoding has failed through no fault of the record: the registry is unavailable or, if the error is not
+ * retriable, the program's own schema is unusable.
+ */
+export class DecoderError extends KafkaError {}
+
+/**
+ * Decodes the records of typed topics. Throws a NonRetriableError if the record is at fault, and otherwise a
+ * DecoderError.
+ */
 export class Decoder {
   readonly #topics: ReadonlyMap<string, ReadableTopic<unknown, unknown>>
 
@@ -44,8 +53,7 @@ export class Decoder {
 
   /**
    * Loads the schemas that are needed to decode these records. Returns null if all schemas are already
-   * cached. If the registry is down, the promise rejects with a retriable KafkaError, so that no record is
-   * treated as invalid.
+   * cached.
    */
   prepare(records: readonly ReceivedRecord[]): Promise<unknown> | null {
     let loading: Promise<void>[] | null = null
@@ -97,7 +105,8 @@ function decodePart(part: string, format: ReadFormat<unknown>, bytes: Buffer | n
 }
 
 function refuse(part: string, { name }: ReadFormat<unknown>, error: unknown): never {
-  if (isRetriable(error)) throw error
+  if (error instanceof DecoderError) throw error
+  if (isRetriable(error)) throw new DecoderError(asError(error).message, { isRetriable: true, cause: error })
   throw new NonRetriableError(`the ${part} cannot be decoded as ${name}: ${asError(error).message}`, {
     cause: error,
   })

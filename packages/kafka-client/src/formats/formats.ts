@@ -8,7 +8,7 @@ export interface Format<T> extends WriteFormat<T> {
   /**
    * Loads what `deserialize` needs for these bytes, such as the writer's schema, so that `deserialize` will
    * not block. Returns undefined if there is nothing to load. Rejects with a retriable error while the
-   * registry is down.
+   * registry is down or denies access.
    */
   readonly prepareDeserialize?: (bytes: Buffer, start: number, end: number) => Promise<void> | undefined
   /**

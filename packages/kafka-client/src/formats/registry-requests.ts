@@ -12,6 +12,13 @@ export interface RegistryOptions {
 /** The registry has no such schema, subject or version. */
 export class UnknownSchemaError extends Error {
   override name = 'UnknownSchemaError'
+  /** Whether the response has one of a registry's error codes, such as 40403. Any proxy can answer 404. */
+  readonly isConfirmed: boolean
+
+  constructor(message: string, isConfirmed = true) {
+    super(message)
+    this.isConfirmed = isConfirmed
+  }
 }
 
 /** The registry refuses a request, and would do so again. */
@@ -105,10 +112,11 @@ export class RegistryRequests {
     if ('problem' in answer)
       throw new KafkaError(`${registry} does not answer: ${answer.problem}`, { isRetriable: true })
     if (answer.status === 200) return JSON.parse(answer.body)
+    const { error_code: code, message } = tryParseJson(answer.body) ?? {}
     const refusal = `${registry} refuses ${path.split('?')[0]}: ${answer.status} ${answer.body}`
     if (isTransient(answer)) throw new KafkaError(refusal, { isRetriable: true })
-    if (answer.status === 404) throw new UnknownSchemaError(refusal)
-    throw new RefusedError(refusal, answer.status, tryParseJson(answer.body)?.message)
+    if (answer.status === 404) throw new UnknownSchemaError(refusal, Math.floor(code / 100) === 404)
+    throw new RefusedError(refusal, answer.status, message)
   }
 }
 

@@ -1,4 +1,5 @@
 import { type SchemaReference, type SchemaWithReferences, selfContained } from './references.ts'
+import { forRecord, unlessDenied } from './registry-faults.ts'
 import {
   idPath,
   inContextOf,
@@ -56,21 +57,21 @@ export class HttpSession implements RegistrySession {
     const key = idPath(id, subject, format)
     const known = this.#texts.get(key)
     if (known !== undefined) return known
-    return remember(
-      this.#texts,
-      key,
-      yield* this.#whole(yield* this.#requests.byId<Answer>(id, subject, format), subject),
-    )
+    const found = yield* forRecord(this.#requests, this.#requests.byId<Answer>(id, subject, format))
+    return remember(this.#texts, key, yield* this.#whole(found, subject))
   }
 
   *latest(subject: string): Steps<RegisteredSchema> {
-    const found = yield* this.#requests.ask<Answer>(`${versionsOf(subject)}/latest`)
+    const found = yield* unlessDenied(this.#requests.ask<Answer>(`${versionsOf(subject)}/latest`))
     return { id: found.id, schema: yield* this.#whole(found, subject), version: found.version }
   }
 
   *register(subject: string, schema: string, details: SchemaDetails = {}): Steps<number> {
     const key = JSON.stringify([subject, schema, details])
-    return this.#ids.get(key) ?? remember(this.#ids, key, yield* this.#register(subject, schema, details))
+    return (
+      this.#ids.get(key) ??
+      remember(this.#ids, key, yield* unlessDenied(this.#register(subject, schema, details)))
+    )
   }
 
   *#register(subject: string, schema: string, details: SchemaDetails): Steps<number> {
@@ -87,10 +88,9 @@ export class HttpSession implements RegistrySession {
 
   *lookUp(subject: string, schema: string, details: SchemaDetails): Steps<Answer | null> {
     try {
-      return yield* this.#requests.ask<Answer>(`/subjects/${encodeURIComponent(subject)}`, {
-        schema,
-        ...details,
-      })
+      return yield* unlessDenied(
+        this.#requests.ask<Answer>(`/subjects/${encodeURIComponent(subject)}`, { schema, ...details }),
+      )
     } catch (error) {
       if (error instanceof UnknownSchemaError) return null
       throw error
@@ -119,7 +119,8 @@ export class HttpSession implements RegistrySession {
       if (used.has(keyOf(reference))) continue
       // A registered schema may refer to a version that has been soft-deleted since.
       const path = `${versionsOf(reference.subject)}/${reference.version}?deleted=true`
-      const other = qualified(yield* this.#requests.ask<Answer>(path), reference.subject)
+      const answer = yield* forRecord(this.#requests, this.#requests.ask<Answer>(path))
+      const other = qualified(answer, reference.subject)
       used.set(keyOf(reference), other)
       pending.push(...other.references!)
     }

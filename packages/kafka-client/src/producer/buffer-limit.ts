@@ -3,23 +3,27 @@ import { logOf } from '../cluster/internals.ts'
 import { BufferFullError, KafkaError } from '../common/errors.ts'
 
 const warningBytes = 256 * 1024 * 1024
+/** Healthy brokers acknowledge something within this time. */
+const stallMs = 250
 
 /** Counts a producer's unacknowledged bytes, and refuses more records while they reach the limit. */
 export class BufferLimit {
   readonly #cluster: Cluster
   readonly #maxBytes: number
   #bytes = 0
-  /** The size from which `admit` has something to do. */
-  #alarmBytes: number
+  #warningBytes: number
   #room: ReturnType<typeof Promise.withResolvers<void>> | null = null
   /** Callers to whom `ready` has promised room in this turn of the event loop. */
   #permits = 0
   #isExpiryDue = false
+  /** The time of the last acknowledgement, or at which the empty buffer got records. */
+  #progressMs = 0
+  #stalledMs = 0
 
   constructor(cluster: Cluster, maxBytes: number | null) {
     this.#cluster = cluster
     this.#maxBytes = maxBytes ?? Number.POSITIVE_INFINITY
-    this.#alarmBytes = maxBytes ?? warningBytes
+    this.#warningBytes = (maxBytes ?? 0) + warningBytes
   }
 
   get bytes(): number {
@@ -30,34 +34,43 @@ export class BufferLimit {
     return this.#bytes >= this.#maxBytes
   }
 
+  /** The total time for which records have waited in vain for any acknowledgement. */
+  get stalledMs(): number {
+    const waitedMs = this.#bytes === 0 ? 0 : this.#cluster.clock.monotonicMs() - this.#progressMs
+    return this.#stalledMs + (waitedMs > stallMs ? waitedMs : 0)
+  }
+
   add(bytes: number): void {
+    if (this.#bytes === 0) this.#progressMs = this.#cluster.clock.monotonicMs()
     this.#bytes += bytes
   }
 
   release(bytes: number): void {
+    this.#stalledMs = this.stalledMs
+    this.#progressMs = this.#cluster.clock.monotonicMs()
     this.#bytes -= bytes
     if (this.#room === null || this.isFull) return
     this.#room.resolve()
     this.#room = null
   }
 
-  /** Call it before records are added. Throws a BufferFullError if there is no room. */
-  admit(): void {
+  /** Call it before records are added. Throws a BufferFullError if there is no room, unless they `mayWait`. */
+  admit(mayWait = false): void {
     if (this.#permits > 0) this.#permits--
-    else if (this.#bytes >= this.#alarmBytes) this.#alarm()
-  }
-
-  #alarm(): void {
-    if (this.isFull)
+    else if (this.isFull && !mayWait)
       throw new BufferFullError(
         `the producer's buffer is full (maxBufferedBytes is ${this.#maxBytes}); await producer.ready() before sending`,
       )
-    this.#alarmBytes = Number.POSITIVE_INFINITY
-    logOf(this.#cluster).warn(
-      new KafkaError(
-        'a producer holds 256 MB of unacknowledged records and has no limit: set maxBufferedBytes, and await producer.ready() before sending',
-      ),
-    )
+    else if (this.#bytes >= this.#warningBytes) this.#warn()
+  }
+
+  #warn(): void {
+    this.#warningBytes = Number.POSITIVE_INFINITY
+    const problem =
+      this.#maxBytes === Number.POSITIVE_INFINITY
+        ? 'a producer holds 256 MB of unacknowledged records and has no limit: set maxBufferedBytes, and await'
+        : 'a transaction holds 256 MB of records beyond maxBufferedBytes: await'
+    logOf(this.#cluster).warn(new KafkaError(`${problem} producer.ready() before sending`))
   }
 
   /**

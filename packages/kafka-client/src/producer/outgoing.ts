@@ -1,4 +1,5 @@
 import { asError, isRetriable, KafkaError } from '../common/errors.ts'
+import { attribute, faultOf } from '../common/faults.ts'
 import type { Content, OutgoingHeader, OutgoingRecord } from '../common/records.ts'
 import type { WriteFormat } from '../formats/formats.ts'
 import type { WritableTopic } from '../formats/topic.ts'
@@ -94,7 +95,8 @@ function serializePart(
     return value === null ? null : format.serialize(value)
   } catch (error) {
     const problem = `a record's ${part} for ${topic} cannot be serialized as ${format.name}: ${asError(error).message}`
-    throw new KafkaError(problem, { isRetriable: isRetriable(error), cause: error })
+    const failure = new KafkaError(problem, { isRetriable: isRetriable(error), cause: error })
+    throw attribute(failure, isRetriable(error) ? faultOf(error) : 'record')
   }
 }
 

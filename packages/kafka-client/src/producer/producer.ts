@@ -1,10 +1,11 @@
-import { compressionTypes } from '@vivarium/kafka-protocol'
+import { compressionTypes, errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../cluster/cluster.ts'
 import { checkOptionNames } from '../cluster/internals.ts'
 import { checkChoice, describe } from '../common/checks.ts'
 import type { Compression } from '../common/codecs.ts'
 import { diagnostics } from '../common/diagnostics.ts'
-import { ConnectionError, KafkaError } from '../common/errors.ts'
+import { ConnectionError, KafkaError, ServerError } from '../common/errors.ts'
+import { attribute, blameRecord, faultOf } from '../common/faults.ts'
 import type { Content, OutgoingHeader, OutgoingRecord } from '../common/records.ts'
 import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
 import { Delivery, PartitionDelivery, type PartitionResult, type RecordMetadata } from './delivery.ts'
@@ -81,6 +82,7 @@ export class Producer implements AsyncDisposable {
   readonly #placing = new Map<string, Promise<void>>()
   /** Ends the waiting of those calls. */
   readonly #interrupts = new Set<(error: Error) => void>()
+  #isClosing = false
 
   /** `terms` are for `TransactionalProducer`. */
   constructor(cluster: Cluster, options: ProducerOptions = {}, terms?: Terms) {
@@ -128,10 +130,16 @@ export class Producer implements AsyncDisposable {
     timestampMs: number,
     headers?: readonly OutgoingHeader[],
   ): void {
-    this.sender.checkOpen()
+    this.#checkOpen()
     checkDestination(topic, partition)
     this.sender.buffer.admit()
     this.sender.add(topic, partition, key, value, timestampMs, headers, null)
+  }
+
+  /** Records that arrive during `close` are refused, because `close` would not wait for them. */
+  #checkOpen(): void {
+    this.sender.checkOpen()
+    if (this.#isClosing) throw new KafkaError('the producer is closed')
   }
 
   /** Number of calls of `send` with valid records. */
@@ -219,19 +227,31 @@ export class Producer implements AsyncDisposable {
   #completionOf(records: readonly AnyRecord[], loading: Promise<unknown>): Completion {
     return async into => {
       let isFirst = true
-      await this.cluster.retry(async () => {
+      const refusal = await this.cluster.retry(async () => {
         this.sender.checkOpen()
         const attempt = isFirst ? loading : loadSchemas(records)
         isFirst = false
-        await attempt
+        try {
+          await attempt
+          return null
+        } catch (error) {
+          // A caller learns at once that the registry denies access, as it does when a broker denies it.
+          if (faultOf(error) === 'refusal') return error
+          throw error
+        }
       }, this.options.deliveryTimeoutMs)
-      for (const [i, record] of records.entries()) {
-        if (!isTyped(record)) continue
-        // Subscribers of the `send` channel may have changed the headers.
-        const { headers: _, ...content } = serialize(record)
-        Object.assign(into[i]!, content)
+      if (refusal !== null) throw refusal
+      try {
+        for (const [i, record] of records.entries()) {
+          if (!isTyped(record)) continue
+          // Subscribers of the `send` channel may have changed the headers.
+          const { headers: _, ...content } = serialize(record)
+          Object.assign(into[i]!, content)
+        }
+        neededPartitions(into)
+      } catch (error) {
+        throw blameRecord(error)
       }
-      neededPartitions(into)
     }
   }
 
@@ -241,9 +261,10 @@ export class Producer implements AsyncDisposable {
     completion: Completion | null,
   ): Promise<void> {
     const counts = neededPartitions(records)
-    this.sender.buffer.admit()
+    // A transaction must not lack records, and its program need not await `send`, so the records wait in line.
+    this.sender.buffer.admit(this.sender.isTransactional)
     this.accepted++
-    this.sender.checkOpen()
+    this.#checkOpen()
     const isKnown =
       completion === null &&
       [...counts].every(
@@ -282,7 +303,7 @@ export class Producer implements AsyncDisposable {
         )
       }
     } catch (error) {
-      this.sender.refuse(error as Error)
+      this.sender.refuse(blameRecord(error as Error))
       throw error
     }
   }
@@ -341,13 +362,17 @@ export class Producer implements AsyncDisposable {
   }
 
   async #findPartitions(topic: string, count: number): Promise<void> {
-    const { partitions } = await this.cluster.topic(topic)
+    const { partitions } = await this.cluster.topic(topic).catch((error: Error) => {
+      const isMissing = error instanceof ServerError && error.code === errorCode.UNKNOWN_TOPIC_OR_PARTITION
+      throw isMissing ? attribute(error, this.sender.faultOfMissing(topic)) : error
+    })
     if (partitions.length >= count) return
     // Partitions may have been added since.
     await this.cluster.refresh([topic])
     const known = this.#partitionCount(topic)
-    if (known < count)
-      throw new KafkaError(`partition ${count - 1} of ${topic} does not exist: the last one is ${known - 1}`)
+    if (known >= count) return
+    const problem = `partition ${count - 1} of ${topic} does not exist: the last one is ${known - 1}`
+    throw attribute(new KafkaError(problem), this.sender.faultOfMissing(topic))
   }
 
   /** Offset of the last record acknowledged in a partition; null if this producer has written none. */
@@ -375,7 +400,8 @@ export class Producer implements AsyncDisposable {
   }
 
   /**
-   * Sends the remaining records, and then stops the producer.
+   * Sends the remaining records, and then stops the producer. Refuses further records at once. With `acks: 0`,
+   * waits until the brokers have read the records.
    *
    * @throws {KafkaError} If a record fails, or if records are still unacknowledged after `timeoutMs`. Pending
    *   calls to `send` then reject too.
@@ -383,8 +409,9 @@ export class Producer implements AsyncDisposable {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)
+    this.#isClosing = true
     try {
-      const flushing = this.flush()
+      const flushing = this.flush().finally(() => this.sender.confirmWrites())
       if (
         timeoutMs < Number.POSITIVE_INFINITY &&
         !(await settlesWithin(this.cluster.clock, flushing, timeoutMs))

@@ -17,6 +17,7 @@ import { produce } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import { pushTo, reportIfBug } from '@vivarium/platform/internal/base'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { BrokerConnection } from '../cluster/connection.ts'
 import { internalsOf, logOf } from '../cluster/internals.ts'
 import { type Compression, codecOf } from '../common/codecs.ts'
 import { diagnostics } from '../common/diagnostics.ts'
@@ -27,6 +28,7 @@ import {
   KafkaError,
   ServerError,
 } from '../common/errors.ts'
+import { attribute, type Fault } from '../common/faults.ts'
 import type { Content, OutgoingHeader } from '../common/records.ts'
 import { Batch } from './batch.ts'
 import { BatchMemory } from './batch-memory.ts'
@@ -76,6 +78,8 @@ export class Sender {
   readonly #busyLeaders = new Set<number>()
   /** Requests without an answer. They never reject. */
   readonly #requests = new Set<Promise<void>>()
+  /** With `acks: 0`, the connection that was last used for each leader. */
+  readonly #unanswered = new Map<number, BrokerConnection>()
   /** The first error since the last `flush` of a record that belongs to no call of `send`. */
   #unreported: Error | null = null
   #identity: Identity | null = null
@@ -107,6 +111,20 @@ export class Sender {
 
   get isStopped(): boolean {
     return this.#isStopped
+  }
+
+  get isTransactional(): boolean {
+    return this.#terms.transactionalId !== null
+  }
+
+  /**
+   * Decides whose fault it is that a topic, or a partition of it, does not exist. A topic that has taken
+   * records and then vanishes is an outage. Otherwise the record names a destination that never existed.
+   */
+  faultOfMissing(topic: string): Fault {
+    const outboxes = [...(this.#outboxes.get(topic)?.values() ?? [])]
+    const wasInUse = outboxes.some(({ lastOffset }) => lastOffset >= 0)
+    return wasInUse && !this.#cluster.isCurrent(topic) ? 'outage' : 'record'
   }
 
   /** Whether the last attempt to write to a partition has failed. */
@@ -143,7 +161,8 @@ export class Sender {
 
   /** Called when a record cannot be added. Its transaction would be incomplete, so it must be aborted. */
   refuse(error: Error, round: number = this.#round): void {
-    if (this.#terms.transactionalId !== null && round === this.#round) this.failure ??= error
+    // Nothing is sent after a failure, so the callers who wait for queued records must learn of it now.
+    if (this.isTransactional && round === this.#round) this.#fail(this.failure ?? error)
   }
 
   add(
@@ -196,6 +215,12 @@ export class Sender {
     const error = this.failure ?? this.#unreported ?? errors.find(outcome => outcome !== null) ?? null
     this.#unreported = null
     return error
+  }
+
+  /** Waits until the brokers have read the records that were sent with `acks: 0`. */
+  async confirmWrites(): Promise<void> {
+    const { pool } = internalsOf(this.#cluster)
+    await pool.confirmWrites([...this.#unanswered.values()], this.#cluster.requestTimeoutMs)
   }
 
   /**
@@ -364,6 +389,8 @@ export class Sender {
     if (this.#isLocating) return
     this.#isLocating = true
     await lookUpLeaders(this.#cluster, outboxes, (outbox, error) => {
+      // The lookup gives up with a retriable error only if the partition is missing.
+      if (isRetriable(error)) attribute(error, this.faultOfMissing(outbox.topic))
       while (!outbox.isSending && outbox.queue.length > 0) this.#giveUp(outbox, error)
     })
     if (this.#busy.values().some(({ topic, partition }) => this.#cluster.leaderOf(topic, partition) === null))
@@ -396,6 +423,7 @@ export class Sender {
       sentBytes = sizeBytes
       if (this.#options.acks === 0) {
         connection.send(produce, request)
+        this.#unanswered.set(leader, connection)
         for (const [outbox, batch] of sent)
           this.#handleResponse(outbox, batch, {
             errorCode: 0,

@@ -47,6 +47,8 @@ export class TransactionState implements Terms {
   joining: typeof joiningVersions | null = null
   /** Whether a consumer with `exactlyOnce` begins and ends the transactions. */
   isDrivenByConsumer = false
+  /** Whether that consumer's `close` has timed out while the brokers did not answer. */
+  isAbandoned = false
   /** `unsure`: the coordinator may have opened it, but has not confirmed it. */
   state: 'none' | 'unsure' | 'open' = 'none'
 

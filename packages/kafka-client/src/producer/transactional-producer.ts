@@ -6,6 +6,7 @@ import { checkOptionNames, logOf } from '../cluster/internals.ts'
 import { checkNumbers } from '../common/checks.ts'
 import type { Compression } from '../common/codecs.ts'
 import { check, KafkaError, ServerError } from '../common/errors.ts'
+import { blameRecord } from '../common/faults.ts'
 import type { OptionNames } from '../common/options.ts'
 import type {
   Content,
@@ -77,7 +78,7 @@ export class TransactionalProducer extends Producer {
   #lastTransaction: Promise<unknown> = Promise.resolve()
   /** Whether the abort after a failed call of `transaction` has failed, too. */
   #mustAbort = false
-  /** Calls of `sendOffsets` and `commit` that are running. */
+  /** Calls of `sendOffsets` and `commit` that are running, and calls of `send` that are about to reject. */
   readonly #calls = new Set<Promise<void>>()
 
   constructor(cluster: Cluster, options: TransactionOptions) {
@@ -104,6 +105,7 @@ export class TransactionalProducer extends Producer {
    * optional: otherwise the first transaction performs these steps.
    */
   async start(): Promise<void> {
+    if (this.sender.isStopped) throw new KafkaError('the producer is closed')
     this.sender.identity = await this.#transaction.identify()
   }
 
@@ -192,7 +194,10 @@ export class TransactionalProducer extends Producer {
       : new KafkaError('another caller is inside transaction(); use transaction() here, too')
   }
 
-  /** Like `Producer.send`. Calls need not be awaited: if their records are not written, the commit fails. */
+  /**
+   * Like `Producer.send`. Calls need not be awaited: if their records are not written, the commit fails. A full
+   * buffer refuses no call, so await `ready` to keep within `maxBufferedBytes`.
+   */
   override send(records: OneOrMany<RecordInput<OutgoingRecord>>): Promise<void>
   override send<K = never, V = never>(records: RecordsInput<K, V>): Promise<void>
   override send(records: RecordsInput<unknown, unknown>): Promise<void> {
@@ -227,11 +232,20 @@ export class TransactionalProducer extends Producer {
     const scopeError = this.#checkScope()
     if (scopeError !== null) return Promise.reject(scopeError)
     const before = this.accepted
+    const { round } = this.sender
     const sent = send()
+    // The records are invalid, and the transaction would be incomplete without them.
+    if (this.accepted === before)
+      void this.#track(
+        sent.then(
+          () => {},
+          error => this.sender.refuse(blameRecord(error), round),
+        ),
+      )
     // Prevent an unhandled rejection, for which Node would terminate the application. The application need
     // not await this promise: it gets the same error from `commit`, or it aborts the transaction
     // deliberately.
-    if (this.accepted > before) sent.catch(() => {})
+    sent.catch(() => {})
     return sent
   }
 
@@ -351,23 +365,29 @@ export class TransactionalProducer extends Producer {
     const timeoutMs = closeTimeoutOf(options)
     const { clock } = this.cluster
     const deadlineMs = clock.monotonicMs() + timeoutMs
-    if (!this.#isInOwnScope)
+    const { isAbandoned } = this.#transaction
+    if (!this.#isInOwnScope && !isAbandoned)
       await settlesWithin(clock, Promise.allSettled([this.#lastTransaction, ...this.#calls]), timeoutMs)
     const mustAbort = this.#isOpen && this.#fenced === null && !this.sender.isStopped
     this.stop()
     if (!mustAbort) return
     const limitMs = Math.min(Math.max(deadlineMs - clock.monotonicMs(), abortLimits.minMs), abortLimits.maxMs)
-    const aborting = this.#abortAll()
-    const outcome = (await settlesWithin(clock, aborting, limitMs))
-      ? await aborting.then(
-          isAborted => (isAborted ? 'it is aborted; call commit() first' : 'it was committed'),
-          (error: Error) => `aborting it has failed: ${error.message}`,
-        )
-      : 'the brokers will abort it after its timeout'
+    const outcome =
+      (isAbandoned ? null : await this.#abortWithin(limitMs)) ?? 'the brokers will abort it after its timeout'
     logOf(this.cluster).warn(
       new KafkaError(
         `the producer ${this.#transaction.transactionalId} was closed with an open transaction: ${outcome}`,
       ),
+    )
+  }
+
+  /** Aborts the transaction, and describes the outcome. Returns null after the timeout. */
+  async #abortWithin(timeoutMs: number): Promise<string | null> {
+    const aborting = this.#abortAll()
+    if (!(await settlesWithin(this.cluster.clock, aborting, timeoutMs))) return null
+    return aborting.then(
+      isAborted => (isAborted ? 'it is aborted; call commit() first' : 'it was committed'),
+      (error: Error) => `aborting it has failed: ${error.message}`,
     )
   }
 

@@ -1,4 +1,3 @@
-import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Cluster } from '../cluster/cluster.ts'
 import { checkOptionNames } from '../cluster/internals.ts'
 import { checkNumbers, checkReader } from '../common/checks.ts'
@@ -9,7 +8,7 @@ import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/time
 import { Decoder, isTypedTopic, type WithTopics } from '../formats/decoding.ts'
 import { DeadLetterQueue } from './dead-letter-queue.ts'
 import type { HeldJob, Job } from './job.ts'
-import { type FailurePolicy, type JobHandler, JobRunner } from './job-runner.ts'
+import { type FailurePolicy, isFatal, type JobHandler, JobRunner } from './job-runner.ts'
 import { type JobQueueOptions, JobSource } from './job-source.ts'
 
 export interface JobOptions {
@@ -45,9 +44,6 @@ const jobOptionNames: OptionNames<JobOptions> = {
 /** Time that `close` allows for telling the brokers, after its timeout. */
 const leaveGraceMs = 2_000
 
-/** The loop from which the program's function is called. */
-const calling = new AsyncLocalStorage<object>()
-
 /**
  * A work queue on top of a share group (KIP-932), which needs Kafka 4.2 or newer.
  *
@@ -72,6 +68,10 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #abandoned = Promise.withResolvers<void>()
   /** Resolves when the last loop has ended after `close`. */
   readonly #loopsEnded = Promise.withResolvers<void>()
+  /** Resolves when `close` is called. */
+  readonly #closed = Promise.withResolvers<null>()
+  /** Resolves when `close` stops waiting for the brokers. */
+  readonly #cutOff = Promise.withResolvers<void>()
   #isClosed = false
 
   constructor(cluster: Cluster, options: JobQueueOptions | WithTopics<JobQueueOptions, K, V>) {
@@ -109,33 +109,8 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
         `concurrency is ${concurrency}: give the number of jobs to work on at the same time`,
       )
     checkNumbers(options, { retryBackoffMs: 0, retryPauseMs: 0 })
-    const running = calling.run(this, async () => {
-      const deadLetters =
-        options.deadLetters === undefined
-          ? null
-          : await DeadLetterQueue.open(
-              this.#cluster,
-              this.#options.groupId,
-              options.deadLetters,
-              () => this.#isClosed,
-            )
-      const source = this.#enter()
-      if (deadLetters !== null) source.quarantine.deliveryLimit = deadLetters.maxAttempts
-      source.deadLetters ??= deadLetters
-      void this.#abandoned.promise.then(() => deadLetters?.abandon())
-      try {
-        const policy = { retryBackoffMs, deadLetters }
-        const workers = Array.from({ length: concurrency }, () =>
-          this.#work(source, process as JobHandler, policy),
-        )
-        const results = await Promise.race([Promise.allSettled(workers), this.#abandoned.promise])
-        for (const result of results ?? []) if (result.status === 'rejected') throw result.reason
-      } finally {
-        await this.#exit(source)
-        if (source.deadLetters === deadLetters) source.deadLetters = null
-        await deadLetters?.close()
-      }
-    })
+    this.#checkOpen()
+    const running = this.#run(process as JobHandler, concurrency, retryBackoffMs, options.deadLetters)
     this.#running.add(running)
     try {
       await running
@@ -144,11 +119,46 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
     }
   }
 
+  async #run(
+    handler: JobHandler,
+    concurrency: number,
+    retryBackoffMs: number | undefined,
+    deadLetterTopic: string | undefined,
+  ): Promise<void> {
+    const deadLetters = deadLetterTopic === undefined ? null : await this.#openDeadLetters(deadLetterTopic)
+    if (this.#isClosed) return
+    const source = this.#enter()
+    if (deadLetters !== null) source.quarantine.deliveryLimit = deadLetters.maxAttempts
+    source.deadLetters ??= deadLetters
+    void this.#abandoned.promise.then(() => deadLetters?.abandon())
+    try {
+      const policy = { retryBackoffMs, deadLetters }
+      const workers = Array.from({ length: concurrency }, () =>
+        this.#work(source, handler, policy).catch((error: Error) => {
+          source.fail(error)
+          throw error
+        }),
+      )
+      const results = await Promise.race([Promise.allSettled(workers), this.#abandoned.promise])
+      for (const result of results ?? []) if (result.status === 'rejected') throw result.reason
+    } finally {
+      await this.#exit(source)
+      if (source.deadLetters === deadLetters) source.deadLetters = null
+      await deadLetters?.close()
+    }
+  }
+
+  /** Resolves to null if the queue is closed first, because opening can take minutes during an outage. */
+  #openDeadLetters(topic: string): Promise<DeadLetterQueue | null> {
+    const opening = DeadLetterQueue.open(this.#cluster, this.#options.groupId, topic, () => this.#isClosed)
+    return Promise.race([opening, this.#closed.promise])
+  }
+
   async #work(source: JobSource, handler: JobHandler, policy: FailurePolicy): Promise<void> {
     for (let job = await source.next(); job !== null; job = await source.next()) {
       const turn = this.#timeSlicer.next()
       if (turn !== null) await turn
-      const hasFailed = await this.#runner.attempt(job, handler, policy)
+      const hasFailed = await this.#runner.attempt(job, handler, policy, source.stopping)
       if (hasFailed) source.quarantine.failed(job)
       source.finished(hasFailed)
     }
@@ -171,7 +181,8 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
         startMs = this.#cluster.clock.monotonicMs()
         const held = job
         let error: Error | null = null
-        const decoded = await this.#runner.decode(held).catch((problem: Error) => {
+        const decoded = await this.#runner.decode(held, source.stopping).catch((problem: Error) => {
+          if (isFatal(problem)) throw problem
           error = problem
           this.#runner.fail(held, problem, { retryBackoffMs: undefined, deadLetters: null })
           return null
@@ -190,8 +201,12 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
     }
   }
 
-  #enter(): JobSource {
+  #checkOpen(): void {
     if (this.#isClosed) throw new KafkaError('this queue is closed')
+  }
+
+  #enter(): JobSource {
+    this.#checkOpen()
     this.#source ??= new JobSource(this.#cluster, this.#options)
     this.#loops++
     return this.#source
@@ -201,8 +216,8 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#loops--
     if (this.#loops > 0) return
     this.#source = null
+    await source.end(this.#cutOff.promise)
     if (this.#isClosed) this.#loopsEnded.resolve()
-    await source.end()
   }
 
   /**
@@ -210,32 +225,37 @@ export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
    * current job, once the job's outcome has been sent to the brokers.
    *
    * After `timeoutMs`, the signals of running jobs are aborted, and the jobs are released. Notifying the
-   * brokers then gets two more seconds.
+   * brokers then gets two more seconds, and `eachJob` resolves no later than this call.
    *
    * @example process.once('SIGTERM', () => queue.close({ timeoutMs: 20_000 }))
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)
     this.#isClosed = true
+    this.#closed.resolve(null)
     this.#source?.stop()
     const ending = Promise.allSettled(this.#running)
     const closing = timeoutMs === Number.POSITIVE_INFINITY ? ending : this.#limit(ending, timeoutMs)
     // A handler may call `close` too, but must not wait here, because it would wait for itself. An error
     // during closing then goes to the caller of `eachJob`.
-    if (calling.getStore() !== this) await closing
+    if (!this.#runner.callbacks.isInside) await closing
   }
 
   async #limit(ending: Promise<unknown>, timeoutMs: number): Promise<void> {
     const { clock } = this.#cluster
-    const loops = this.#source === null ? null : this.#loopsEnded.promise
+    const source = this.#source
+    const loops = source === null ? null : this.#loopsEnded.promise
     if (await settlesWithin(clock, Promise.all([ending, loops]), timeoutMs)) return
-    const count = this.#source?.abandon() ?? 0
+    const count = source?.abandon() ?? 0
     if (count > 0)
       this.#runner.events.warn(
         `close() has timed out with ${count} jobs running; they will be delivered again`,
       )
     this.#abandoned.resolve()
-    await settlesWithin(clock, ending, leaveGraceMs)
+    // A `for await` loop that hangs would never end its source.
+    const leaving = Promise.all([ending, source?.end(this.#cutOff.promise)])
+    await settlesWithin(clock, leaving, leaveGraceMs)
+    this.#cutOff.resolve()
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,11 +1,12 @@
-import { backoff } from '@vivarium/platform'
+import { backoff, sleep } from '@vivarium/platform'
 import type { Cluster } from '../cluster/cluster.ts'
 import { logOf } from '../cluster/internals.ts'
+import { Callbacks } from '../common/callbacks.ts'
 import { diagnostics, traceProcess } from '../common/diagnostics.ts'
 import { messageWithCauses, stackWithCauses } from '../common/error-text.ts'
-import { asError, isRetriable, NonRetriableError } from '../common/errors.ts'
+import { asError, NonRetriableError } from '../common/errors.ts'
 import { GroupEvents } from '../consumer/group-events.ts'
-import type { Decoder } from '../formats/decoding.ts'
+import { type Decoder, DecoderError } from '../formats/decoding.ts'
 import type { DeadLetterQueue } from './dead-letter-queue.ts'
 import type { HeldJob, Job } from './job.ts'
 
@@ -25,6 +26,7 @@ const schemaRetryMs = 1_000
 /** Makes single attempts with the jobs of a queue, and reports them. */
 export class JobRunner {
   readonly events: GroupEvents
+  readonly callbacks = new Callbacks()
   readonly #cluster: Cluster
   readonly #decoder: Decoder | null
 
@@ -34,17 +36,29 @@ export class JobRunner {
     this.events = new GroupEvents(cluster, groupId)
   }
 
-  /** Calls the handler, and decides what becomes of the job. Returns whether the attempt has failed. */
-  async attempt(job: HeldJob, handler: JobHandler, policy: FailurePolicy): Promise<boolean> {
+  /**
+   * Calls the handler, and decides what becomes of the job. Returns whether the attempt has failed. Throws if
+   * this worker can decode no job.
+   */
+  async attempt(
+    job: HeldJob,
+    handler: JobHandler,
+    policy: FailurePolicy,
+    stopping: AbortSignal,
+  ): Promise<boolean> {
     const startMs = this.#cluster.clock.monotonicMs()
     let error: Error | null = null
     try {
       const writing = policy.deadLetters?.watch(job)
       if (writing) await writing
-      const decoded = this.#decoder === null ? job : await this.decode(job)
-      if (decoded !== null) await this.#call(job, () => handler(decoded))
+      const decoded = this.#decoder === null ? job : await this.decode(job, stopping)
+      if (decoded !== null) await this.#call(job, () => this.callbacks.run(() => handler(decoded)))
       job.finish()
     } catch (thrown) {
+      if (isFatal(thrown)) {
+        job.release()
+        throw thrown
+      }
       error = asError(thrown)
       this.fail(job, error, policy)
     }
@@ -59,19 +73,20 @@ export class JobRunner {
   }
 
   /**
-   * Decodes a job. While the schema registry is down, waits instead of failing the job, because the outage is
-   * not the job's fault. Returns null if the job is given up in the meantime.
+   * Decodes a job. While the schema registry is unavailable, waits instead of failing the job, because that is
+   * not the job's fault. Returns null if the job is given up in the meantime, or the queue stops.
    */
-  async decode(job: HeldJob): Promise<Job<unknown, unknown> | null> {
+  async decode(job: HeldJob, stopping: AbortSignal): Promise<Job<unknown, unknown> | null> {
     if (this.#decoder === null) return job
-    while (!job.isLost && job.verdict === null && !this.#cluster.isClosed)
+    while (!job.isLost && job.verdict === null)
       try {
         await this.#decoder.prepare([job])
         return job.decodedAs(this.#decoder.decode(job))
       } catch (error) {
-        if (!isRetriable(error)) throw error
-        logOf(this.#cluster).retrying(error as Error)
-        await this.#cluster.pause(schemaRetryMs)
+        if (!(error instanceof DecoderError && error.isRetriable)) throw error
+        logOf(this.#cluster).retrying(error)
+        await sleep(this.#cluster.clock, schemaRetryMs, stopping)
+        if (stopping.aborted) break
       }
     job.release()
     return null
@@ -111,4 +126,9 @@ export class JobRunner {
       error,
     })
   }
+}
+
+/** Whether an error shows that this worker would fail with every job. */
+export function isFatal(error: unknown): boolean {
+  return error instanceof DecoderError && !error.isRetriable
 }

@@ -1,9 +1,11 @@
+import { setMaxListeners } from 'node:events'
 import type { Timer } from '@vivarium/platform'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Lane } from '../cluster/connection-pool.ts'
 import { internalsOf, logOf } from '../cluster/internals.ts'
 import { reportLeaderless } from '../cluster/leaderless.ts'
+import { Refusals } from '../cluster/refusals.ts'
 import { needShareGroups } from '../cluster/share-support.ts'
 import { TopicWatch } from '../cluster/topic-watch.ts'
 import { isRetriable, KafkaError } from '../common/errors.ts'
@@ -93,7 +95,11 @@ export class JobSource {
   #timer: Timer | null = null
   #isPumpDue = false
   #isRefreshing = false
-  #isStopping = false
+  readonly #stopping = new AbortController()
+  readonly #refusals: Refusals
+  /** Whether a broker has ever answered a fetch without an error. */
+  #hasFetched = false
+  #ending: Promise<void> | null = null
   #isEnded = false
   #failure: Error | null = null
   /** Time at which a worker last asked for a job. */
@@ -105,12 +111,38 @@ export class JobSource {
     this.#groupId = options.groupId
     this.#lane = internalsOf(cluster).pool.openLane('jobs')
     this.#starts = new StartOffsets(cluster, options.groupId)
+    this.#refusals = new Refusals(cluster)
+    // Every worker that waits for a schema listens to this signal.
+    setMaxListeners(0, this.stopping)
     this.#pace = new Pace(cluster.clock)
     this.#lastAskedMs = cluster.clock.monotonicMs()
     this.#topics = new TopicWatch(cluster, options.topics, () => this.#member.topicsChanged())
-    this.#member = new ShareMember(cluster, options, this.#topics, partitions => this.#assign(partitions))
-    this.#join(options.startAt).catch((error: Error) => this.#fail(error))
+    this.#member = new ShareMember(
+      cluster,
+      options,
+      this.#topics,
+      partitions => this.#assign(partitions),
+      error => this.#tolerates(error),
+    )
+    this.#join(options.startAt).catch((error: Error) => this.fail(error))
     cluster.closing.addEventListener('abort', this.#cleanUp)
+  }
+
+  /** Aborted when the source gives out no more jobs. */
+  get stopping(): AbortSignal {
+    return this.#stopping.signal
+  }
+
+  get #isStopping(): boolean {
+    return this.stopping.aborted
+  }
+
+  /**
+   * Whether to wait for a refusal to pass. Ending would cost each acquired job an attempt. If the queue has never
+   * fetched, it has no jobs, and its configuration is probably wrong.
+   */
+  #tolerates(error: unknown): boolean {
+    return this.#hasFetched && this.#refusals.tolerate(error)
   }
 
   async #join(startAt: JobQueueOptions['startAt']): Promise<void> {
@@ -143,7 +175,7 @@ export class JobSource {
 
   /** Gives out no more jobs. */
   stop(): void {
-    this.#isStopping = true
+    this.#stopping.abort()
     for (const { resolve } of this.#idle.splice(0)) resolve(null)
     for (const job of this.#inbox.splice(0)) job.release()
     this.quarantine.releaseAll()
@@ -158,8 +190,21 @@ export class JobSource {
     return running.length
   }
 
-  /** Tells the brokers what became of the last jobs, and leaves the group. */
-  async end(): Promise<void> {
+  /** Tells the brokers what became of the last jobs, and leaves the group. Stops waiting for them at `cutOff`. */
+  end(cutOff: Promise<void>): Promise<void> {
+    this.#ending ??= Promise.race([this.#leave(), cutOff]).then(() => {
+      if (this.#failure === null && this.#partitions.values().some(({ isConfirmed }) => !isConfirmed))
+        logOf(this.#cluster).warn(
+          new KafkaError(
+            `queue ${this.#groupId} has ended before the brokers confirmed its last jobs, so these may be delivered again`,
+          ),
+        )
+      this.#cleanUp()
+    })
+    return this.#ending
+  }
+
+  async #leave(): Promise<void> {
     this.stop()
     const restoring = this.#starts.close()
     for (const partition of this.#partitions.values()) partition.releaseAll()
@@ -170,7 +215,6 @@ export class JobSource {
       await Promise.all([...this.#leaders.values()].map(({ session }) => session.close().catch(reportIfBug)))
     }
     await Promise.all([this.#member.close(), settlesWithin(this.#cluster.clock, restoring, leaveTimeoutMs)])
-    this.#cleanUp()
   }
 
   async #reported(): Promise<void> {
@@ -186,8 +230,9 @@ export class JobSource {
   /** Ends all that would keep the process alive. */
   readonly #cleanUp = (): void => {
     this.#cluster.closing.removeEventListener('abort', this.#cleanUp)
-    if (this.#cluster.isClosed) this.#fail(new KafkaError('the client is closed'))
-    this.#isStopping = true
+    if (this.#cluster.isClosed) this.fail(new KafkaError('the client is closed'))
+    this.#onReported?.()
+    this.#stopping.abort()
     this.#isEnded = true
     // No lock is renewed any more.
     for (const { jobs } of this.#partitions.values()) for (const job of jobs.values()) job.lose()
@@ -196,8 +241,10 @@ export class JobSource {
     this.#timer?.cancel()
   }
 
-  #fail(error: Error): void {
+  /** Makes all workers end with this error. */
+  fail(error: Error): void {
     this.#failure ??= error
+    this.#stopping.abort()
     for (const { reject } of this.#idle.splice(0)) reject(this.#failure)
     this.#onReported?.()
   }
@@ -375,6 +422,7 @@ export class JobSource {
     leader.lastTurn = ++this.#turn
     leader.isWaiting = portion.waitMs > 0 && this.#isQuiet
     const { jobs, problem } = await leader.session.fetch(partitions, report, { ...portion, count })
+    this.#hasFetched ||= problem === null
     if (portion.count > 0) leader.emptyAnswers = jobs.length > 0 ? 0 : leader.emptyAnswers + 1
     if (portion.waitMs === 0 && jobs.length === 0 && portion.count > 0)
       leader.notBeforeMs = this.#cluster.clock.monotonicMs() + recheckMs
@@ -413,7 +461,7 @@ export class JobSource {
       if (isRetriable(error)) {
         logOf(this.#cluster).retrying(error as Error)
         this.#refresh()
-      } else this.#fail(error as Error)
+      } else if (!this.#tolerates(error)) this.fail(error as Error)
     } finally {
       leader.isBusy = false
       leader.isWaiting = false
@@ -436,7 +484,7 @@ export class JobSource {
       await this.#cluster.refresh([...new Set([...this.#partitions.values()].map(({ topic }) => topic))])
       reportLeaderless(this.#cluster, this.#partitions.values())
     } catch (error) {
-      if (!isRetriable(error)) this.#fail(error as Error)
+      if (!isRetriable(error) && !this.#tolerates(error)) this.fail(error as Error)
     }
     await this.#cluster.pause(retryBackoffMs)
   }

@@ -1,6 +1,7 @@
 import { errorCode, randomUuid, shareGroupHeartbeat } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../cluster/cluster.ts'
 import { logOf } from '../cluster/internals.ts'
+import { refusalBackoffMs } from '../cluster/refusals.ts'
 import { switchedOff } from '../cluster/share-support.ts'
 import { type AssignedTopics, resolveAssignment, type TopicWatch } from '../cluster/topic-watch.ts'
 import { Condition } from '../common/condition.ts'
@@ -40,6 +41,7 @@ export class ShareMember {
   readonly #rackId: string | null
   readonly #topics: TopicWatch
   readonly #onAssigned: (partitions: readonly AssignedPartition[]) => void | Promise<void>
+  readonly #tolerates: (error: unknown) => boolean
   #epoch = joining
   #intervalMs = hopefulMs
   #hopes = maxHopeful
@@ -60,7 +62,9 @@ export class ShareMember {
     { groupId, rackId = null }: { groupId: string; rackId?: string | null | undefined },
     topics: TopicWatch,
     onAssigned: (partitions: readonly AssignedPartition[]) => void | Promise<void>,
+    tolerates: (error: unknown) => boolean,
   ) {
+    this.#tolerates = tolerates
     this.#cluster = cluster
     this.#changes = new Condition(cluster.clock)
     this.#groupId = groupId
@@ -116,9 +120,9 @@ export class ShareMember {
           await this.#wait(this.#hopes-- > 0 ? Math.min(hopefulMs, this.#intervalMs) : this.#intervalMs)
       } catch (error) {
         if (this.#isClosed) break
-        if (!isRetriable(error)) throw error
-        logOf(this.#cluster).retrying(error as Error)
-        await this.#wait(retryBackoffMs)
+        if (isRetriable(error)) logOf(this.#cluster).retrying(error as Error)
+        else if (!this.#tolerates(error)) throw error
+        await this.#wait(isRetriable(error) ? retryBackoffMs : refusalBackoffMs)
       }
     await this.#leave()
   }

@@ -1,5 +1,5 @@
 import { keepNewest } from '@vivarium/platform/internal/base'
-import { ConnectionError, DamagedRecordsError } from '../common/errors.ts'
+import { CodecError, ConnectionError, DamagedRecordsError } from '../common/errors.ts'
 import { RecordCursor } from '../common/record-cursor.ts'
 import type { ReceivedRecord, TopicPartition } from '../common/records.ts'
 import { type Acknowledgement, type Verdict, verdict } from './acknowledgements.ts'
@@ -199,7 +199,7 @@ export class SharedPartition implements TopicPartition {
     this.#sent = []
   }
 
-  /** Returns new jobs. Records that cannot be read are rejected; their errors go to `warn`. */
+  /** Returns new jobs. Damaged records are rejected; their errors go to `warn`. Throws a CodecError. */
   acquire(
     ranges: readonly Acquired[],
     bytes: Buffer | null,
@@ -266,6 +266,7 @@ export class SharedPartition implements TopicPartition {
         const { offset, timestampMs, timestampType, key, value, headers } = cursor
         yield { topic, partition, offset, timestampMs, timestampType, key, value, headers }
       } catch (error) {
+        if (error instanceof CodecError) throw error
         const cause = error as Error
         const isDamaged = cause instanceof DamagedRecordsError
         const name = `${topic}-${partition}`

@@ -169,6 +169,31 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
       },
     ],
   },
+  'blames a record when the schema registry refuses the worker': {
+    file: `${client}/formats/registry-session.ts`,
+    right: 'forRecord(this.#requests, this.#requests.byId<Answer>(id, subject, format))',
+    wrong: 'this.#requests.byId<Answer>(id, subject, format)',
+  },
+  'blames any record of a transaction for one bad output': {
+    file: `${client}/consumer/processing/exactly-once.ts`,
+    right: 'if (count === 1) this.#listener.blame',
+    wrong: 'this.#listener.blame',
+  },
+  'commits a transaction without the records that found the buffer full': {
+    file: `${client}/producer/producer.ts`,
+    right: 'admit(this.sender.isTransactional)\n    this.accepted++',
+    wrong: 'admit((this.accepted++, false))',
+  },
+  'keeps eachRecord waiting for the brokers after close has timed out': {
+    file: `${client}/consumer/group-consumer.ts`,
+    right: 'await this.#untilCutOff(this.#running)\n',
+    wrong: 'await this.#running\n',
+  },
+  'closes its connections before the brokers have read the records with acks 0': {
+    file: `${client}/cluster/connection.ts`,
+    right: 'this.#hasUnconfirmed = true',
+    wrong: '',
+  },
 }
 
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(

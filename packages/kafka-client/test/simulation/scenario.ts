@@ -5,11 +5,13 @@ import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process, type Program } from '../../../test-support/src/simulation/host.ts'
 import { BrokerSite, recoveryMs } from '../../../test-support/src/simulation/site.ts'
 import { Admin } from '../../src/index.ts'
+import { blame, blamedTopic } from './blaming.ts'
 import { consuming, HandledRecords } from './consuming.ts'
 import { copying, copyingGroup, wrongCopies } from './copying.ts'
 import { crash, jobsTopic } from './crashing.ts'
 import { depend, dependentTopic } from './depending.ts'
 import { disturb, killMembers, restart, type Scene } from './faults.ts'
+import { flush, flushedTopic } from './flushing.ts'
 import { FollowedRecords } from './following.ts'
 import { lag, rackedTopic } from './lagging.ts'
 import { groupsWithPlainCommits, logsOf } from './logs.ts'
@@ -38,12 +40,16 @@ interface Books {
 }
 
 const unclean = { topic: uncleanTopic, run: truncate }
+const blamed = { topic: blamedTopic, run: blame }
 /** Scenes with programs and faults of their own, by the remainder of the seed divided by 20. */
 const specials: Readonly<Record<number, { topic: string; run(site: BrokerSite): Promise<number> }>> = {
   7: { topic: jobsTopic, run: crash },
   8: unclean,
   10: { topic: recreatedTopic, run: recreate },
+  11: { topic: flushedTopic, run: flush },
+  14: blamed,
   16: { topic: rackedTopic, run: lag },
+  17: blamed,
   18: unclean,
   19: { topic: dependentTopic, run: depend },
 }
@@ -53,7 +59,8 @@ const specials: Readonly<Record<number, { topic: string; run(site: BrokerSite): 
  * while members start and stop, topics grow and, in most seeds, random faults occur. Then all faults end, and
  * the logs and the handled records are checked. Every tenth seed has unclean elections instead, which lose
  * acknowledged records. One in twenty each has crashing jobs, a lagging preferred replica, a recreated
- * cluster, or long outages of a handler's database.
+ * cluster, long outages of a handler's database, or bursts of records that nobody awaits. One in ten has a
+ * worker that is refused and stopped.
  */
 export async function live(seed: number): Promise<Outcome> {
   const world = new World(seed, ageOf(seed))

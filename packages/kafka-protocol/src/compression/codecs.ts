@@ -10,6 +10,9 @@ const require = createRequire(import.meta.url ?? __filename)
 export const snappy = onDemand<typeof import('snappy')>('snappy', () => require('snappy'))
 export const lz4 = onDemand<typeof import('lz4-napi')>('lz4-napi', () => require('lz4-napi'))
 
+/** The package of a codec cannot be loaded. */
+export class MissingCodecError extends Error {}
+
 function onDemand<T>(name: string, read: () => T): () => T {
   let codec: T | null = null
   return () => {
@@ -23,7 +26,7 @@ function load<T>(name: string, read: () => T): T {
     return read()
   } catch (error) {
     const [reason] = (error as Error).message.split('\n')
-    throw new Error(
+    throw new MissingCodecError(
       `the package ${name} does not work on this machine (${reason}); install it (a bundle needs it in node_modules), or use gzip or zstd`,
     )
   }

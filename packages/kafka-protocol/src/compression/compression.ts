@@ -53,6 +53,7 @@ export function decompress(type: number, stored: Buffer, maxBytes: number): Buff
     if (error instanceof MalformedBytesError) throw error
     throw new MalformedBytesError(
       `cannot decompress records of compression type ${type}: ${(error as Error).message}`,
+      { cause: error },
     )
   }
 }

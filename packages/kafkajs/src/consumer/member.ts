@@ -70,6 +70,7 @@ export class Member implements Host {
       onAssigned: partitions => this.#assigned(partitions),
       onRevoked: () => this.#revoked(),
       onLost: () => this.commits.reset(),
+      endsAtRefusal: true,
       onEvent: event => this.#handle(event),
       onLateStart: (partition, offset) => this.#commitLateStart(partition, offset),
     })

@@ -101,7 +101,7 @@ export const nodeNetwork: Network = {
       )
     }),
 
-  connect: (address, { timeoutMs, tls }) =>
+  connect: (address, { timeoutMs, tls, signal }) =>
     new Promise((resolve, reject) => {
       const socket =
         tls === undefined
@@ -110,13 +110,18 @@ export const nodeNetwork: Network = {
       const timer = setTimeout(() => {
         socket.destroy(new Error(`no connection to ${address.host}:${address.port} within ${timeoutMs} ms`))
       }, timeoutMs)
+      const cancel = () =>
+        socket.destroy(new Error(`connecting to ${address.host}:${address.port} was cancelled`))
+      signal?.addEventListener('abort', cancel)
       const fail = (error: Error) => {
         clearTimeout(timer)
+        signal?.removeEventListener('abort', cancel)
         reject(tls === undefined ? error : explainServer(error, address))
       }
       socket.once('error', fail)
       socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {
         clearTimeout(timer)
+        signal?.removeEventListener('abort', cancel)
         socket.off('error', fail)
         resolve(new NodeConnection(socket.setKeepAlive(true, keepAliveMs)))
       })

@@ -7,6 +7,7 @@ import {
   encodeSubscription,
   missing,
 } from '../../cluster/consumer-protocol.ts'
+import { faultOf } from '../../common/faults.ts'
 import type { TopicPartition } from '../../common/records.ts'
 import type { ConsumerContext } from '../context.ts'
 import { type Assignor, assignors, type CustomAssignor } from './assignors.ts'
@@ -113,6 +114,12 @@ export function joinClassicGroup(context: ConsumerContext, rebalancer: Rebalance
         if (!isCooperative || isLeaving) await rebalancer.release()
       },
       lost: async () => rebalancer.lose(),
+      recover: error => {
+        // The member sends no heartbeats until it has joined again.
+        rebalancer.lose()
+        context.fail(error)
+        return faultOf(error) === 'refusal'
+      },
       onEvent: options.onEvent,
     },
     options,

@@ -4,6 +4,7 @@ import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Lane } from '../../cluster/connection-pool.ts'
 import { internalsOf, logOf } from '../../cluster/internals.ts'
+import { refusalBackoffMs } from '../../cluster/refusals.ts'
 import { Condition } from '../../common/condition.ts'
 import { isRetriable, ServerError } from '../../common/errors.ts'
 import type { Membership } from '../../common/records.ts'
@@ -43,6 +44,8 @@ export interface ClassicWork {
   release(isLeaving: boolean): Promise<void>
   /** Called when the group has removed this member: its partitions may already have other owners. */
   lost(): Promise<void>
+  /** Called for an error that is not retriable. Returns whether to join again. By default, `run` rejects. */
+  recover?(error: Error): boolean
   readonly onEvent?: ((event: ConsumerEvent) => void) | undefined
 }
 
@@ -154,12 +157,23 @@ export class ClassicMember {
         await this.#takePart()
       } catch (error) {
         if (this.#isClosed) break
-        if (!isRetriable(error)) throw error
-        logOf(this.#cluster).retrying(error as Error)
-        await this.#cluster.pause(retryBackoffMs)
+        await this.#backOff(error as Error)
       }
     }
     await this.#leave()
+  }
+
+  /** Waits before the next attempt to join. If there is none, leaves the group and throws the error. */
+  async #backOff(error: Error): Promise<void> {
+    if (isRetriable(error)) {
+      logOf(this.#cluster).retrying(error)
+      await this.#cluster.pause(retryBackoffMs)
+    } else if (this.#work.recover?.(error))
+      await this.#changes.until(() => this.#isClosed || this.#isSuspended, refusalBackoffMs)
+    else {
+      await this.#leave()
+      throw error
+    }
   }
 
   /** Takes part in one generation of the group, from joining to the next rebalance. */

@@ -2,8 +2,10 @@ import { consumerGroupHeartbeat, errorCode, randomUuid } from '@vivarium/kafka-p
 import type { Cluster } from '../../cluster/cluster.ts'
 import { missing } from '../../cluster/consumer-protocol.ts'
 import { logOf } from '../../cluster/internals.ts'
+import { refusalBackoffMs } from '../../cluster/refusals.ts'
 import { type AssignedTopics, resolveAssignment } from '../../cluster/topic-watch.ts'
 import { check, isRetriable, KafkaError } from '../../common/errors.ts'
+import { faultOf } from '../../common/faults.ts'
 import type { Membership } from '../../common/records.ts'
 import type { ConsumerContext } from '../context.ts'
 import { nameOf } from '../progress/positions.ts'
@@ -113,14 +115,28 @@ export class ConsumerMember implements Member {
           await this.#wait(this.#intervalMs)
       } catch (error) {
         if (this.#isClosed) break
-        if (!isRetriable(error)) throw error
-        logOf(this.#cluster).retrying(error as Error)
         // The coordinator may have answered with new partitions.
         this.#mustTell = { topics: true, owned: true }
-        await this.#cluster.pause(retryBackoffMs)
+        await this.#backOff(error as Error)
       }
     }
     await this.#leave()
+  }
+
+  /** Waits before the next heartbeat. If there is none, leaves the group and throws the error. */
+  async #backOff(error: Error): Promise<void> {
+    if (isRetriable(error)) {
+      logOf(this.#cluster).retrying(error)
+      return this.#cluster.pause(retryBackoffMs)
+    }
+    this.#context.fail(error)
+    if (faultOf(error) !== 'refusal') {
+      await this.#leave()
+      throw error
+    }
+    // Without heartbeats, this member would not learn that its partitions have other owners.
+    this.#lose()
+    await this.#wait(refusalBackoffMs)
   }
 
   /** Waits until something has changed, but not longer than `ms`. */
@@ -186,8 +202,9 @@ export class ConsumerMember implements Member {
         try {
           await this.#approach(this.#target)
         } catch (error) {
-          if (!isRetriable(error)) throw error
-          await this.#cluster.pause(retryBackoffMs)
+          if (!isRetriable(error) && faultOf(error) !== 'refusal') throw error
+          if (!isRetriable(error)) this.#context.fail(error as Error)
+          await this.#cluster.pause(isRetriable(error) ? retryBackoffMs : refusalBackoffMs)
         }
     } finally {
       this.#isReconciling = false

@@ -1,4 +1,5 @@
 import { committedEpochOffsets } from '../../cluster/group-offsets.ts'
+import { messageWithCauses } from '../../common/error-text.ts'
 import { asError } from '../../common/errors.ts'
 import type { Membership, TopicPartition } from '../../common/records.ts'
 import { shareForWork } from '../consumer-options.ts'
@@ -51,7 +52,15 @@ export class Rebalancer {
     // Positions that are kept must not hand out records before `onAssigned`, either.
     if (options.onAssigned !== undefined) this.#fetcher.withhold(true)
     const open = positions.adopt(fresh, committed)
-    for (const start of await startsOf(this.#context, open, commitsAll)) positions.start(start, null)
+    const starts = await startsOf(this.#context, open, commitsAll).catch((error: unknown) => {
+      // The next attempt must find these partitions unassigned, or it would never start reading them.
+      for (const { topic, partition } of fresh) {
+        const position = positions.get(topic, partition)
+        if (position?.state === 'owned') this.#fetcher.drop(position)
+      }
+      throw error
+    })
+    for (const start of starts) positions.start(start, null)
     for (const { topic, partition } of fresh) {
       const position = positions.get(topic, partition)!
       if (this.#context.isAllPaused && !leaving.has(position)) position.isPaused = true
@@ -92,11 +101,31 @@ export class Rebalancer {
       events.warn(
         `a rebalance has waited ${limitMs} ms for records in progress, which may now be processed twice; raise maxPollIntervalMs, and rebalanceTimeoutMs if it is set`,
       )
-    if (leaving.length > 0) {
-      events.rebalanced('revoked', leaving.map(nameOf))
-      await options.onRevoked?.(leaving.map(nameOf))
-    }
+    if (leaving.length > 0) await this.#tellRevoked(leaving)
     if (options.commits !== false && !this.#isTransactionStuck) await this.#commits.last()
+  }
+
+  async #tellRevoked(leaving: readonly Position[]): Promise<void> {
+    const { options, events, changes, callbacks } = this.#context
+    events.rebalanced('revoked', leaving.map(nameOf))
+    let isOver = false
+    try {
+      const running = callbacks.run(() => options.onRevoked?.(leaving.map(nameOf)))
+      if (running !== null)
+        await Promise.race([running, changes.until(() => isOver || this.#context.isStopped)])
+    } catch (error) {
+      // The callback may have failed to save the results of the last records, so these must not be committed.
+      const held = this.#context.positions.held.filter(({ state }) => state === 'leaving')
+      this.#context.positions.repeat(held)
+      this.#drop(held)
+      if (!this.#context.isClosing) throw error
+      events.warn(
+        `onRevoked has failed, so some records may be processed again: ${messageWithCauses(error)}`,
+        error,
+      )
+    } finally {
+      isOver = true
+    }
   }
 
   get #isDrained(): boolean {
@@ -130,7 +159,10 @@ export class Rebalancer {
   #drop(positions: readonly Position[]): void {
     const { cluster, options, events, changes, fail } = this.#context
     const lost = positions.filter(({ state }) => state === 'owned').map(nameOf)
-    for (const position of positions) this.#fetcher.drop(position)
+    for (const position of positions) {
+      this.#fetcher.drop(position)
+      this.#commits.dropped(position)
+    }
     changes.notify()
     if (lost.length === 0 || cluster.isClosed) return
     events.rebalanced('lost', lost)

@@ -12,13 +12,19 @@
  *   reject the offsets of a member that has lost its partitions.
  * - After any error, the transaction is aborted, and the consumer rewinds to the offsets that the brokers
  *   report. Local offsets cannot be trusted, because a commit may succeed although its response is lost.
+ * - One failed output makes all sends of its transaction fail. So a failure of the producer counts against a
+ *   record only if it is the fault of an output, and the transaction has no other handler call (`suspects.ts`).
  */
 import { errorCode } from '@vivarium/kafka-protocol'
 import { assert, type Timer } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { logOf } from '../../cluster/internals.ts'
-import { DeliveryTimeoutError, isRetriable, KafkaError, ServerError } from '../../common/errors.ts'
+import { refusalBackoffMs } from '../../cluster/refusals.ts'
+import { asError, isRetriable, KafkaError, ServerError } from '../../common/errors.ts'
+import { faultOf } from '../../common/faults.ts'
 import type { ReceivedRecord } from '../../common/records.ts'
+import { senderOf } from '../../producer/producer.ts'
+import type { Sender } from '../../producer/sender.ts'
 import type { TransactionState } from '../../producer/transaction-state.ts'
 import {
   CommittedError,
@@ -30,6 +36,8 @@ import type { ConsumerContext } from '../context.ts'
 import type { Fetcher } from '../fetcher.ts'
 import { isOutdated, type OffsetCommits } from '../progress/offset-commits.ts'
 import { offsetAt, type Position } from '../progress/positions.ts'
+import type { AttemptStep } from './partition-task.ts'
+import { Suspects } from './suspects.ts'
 
 /** Stands for no error, because programs can throw any value. */
 const none = Symbol('no error')
@@ -54,10 +62,21 @@ const shareOfTimeout = 0.9
 export interface TransactionListener {
   /** The records of a partition before `next` are committed. */
   committed(position: Position, next: number): void
-  /** Processing these records took so long that their transaction has failed. */
-  timedOut(records: readonly ReceivedRecord[], error: Error): void
+  /** These records have made their transaction fail, by their output or by taking too long. */
+  blame(records: readonly ReceivedRecord[], error: Error): void
   /** No further transaction is possible. */
   fail(error: Error): void
+}
+
+/** The handler calls of the open transaction. */
+class Calls {
+  /** The offsets after the records of all calls, and of the successful calls. */
+  readonly begun = new Map<Position, number>()
+  readonly processed = new Map<Position, number>()
+  count = 0
+  records = 0
+  maxRecords = Number.POSITIVE_INFINITY
+  last: AttemptStep | null = null
 }
 
 /** Groups the handler calls of an exactly-once consumer into transactions. */
@@ -67,15 +86,18 @@ export class ExactlyOnce {
   readonly #fetcher: Fetcher
   readonly #commits: OffsetCommits
   readonly #producer: TransactionalProducer
+  readonly #sender: Sender
   readonly #state: TransactionState
+  readonly #suspects = new Suspects()
   readonly #listener: TransactionListener
   /** Work in the open transaction that has used up its timeout. */
   readonly #slow: { records: readonly ReceivedRecord[]; durationMs: number }[] = []
   #isAbandoned = false
-  /** The offsets after the records that were processed in the open transaction. */
-  readonly #processed = new Map<Position, number>()
+  #calls = new Calls()
   #running = 0
   #isStopping = false
+  /** The pause after the open transaction, if it is aborted. */
+  #backoffMs = 0
   /** Called when the last running piece of work has ended. */
   #idle: (() => void) | null = null
   #error: unknown = none
@@ -92,6 +114,7 @@ export class ExactlyOnce {
   ) {
     this.#listener = listener
     this.#state = transactionStateOf(producer)
+    this.#sender = senderOf(producer)
     this.#cluster = context.cluster
     this.#context = context
     this.#fetcher = fetcher
@@ -108,35 +131,67 @@ export class ExactlyOnce {
 
   /**
    * Whether a processing failure with this error is the reason for aborting the open transaction. False if
-   * the error is only a consequence of an earlier error, of a rebalance, or of a transaction that has already
-   * ended.
+   * the error is only a consequence of an earlier error, of the producer's failure, of a rebalance, or of a
+   * transaction that has already ended.
    */
   isCauseOfAbort(error: unknown): boolean {
     return this.#error === error && !isRecoverable(error)
   }
 
-  /** Runs a piece of work as part of the open transaction. Must not be called while the transaction ends. */
-  async include(
-    work: () => unknown,
-    records: readonly ReceivedRecord[],
-    position: Position,
-    next: number,
-  ): Promise<void> {
-    const startMs = this.#cluster.clock.monotonicMs()
+  /** Whether a step has failed in the open transaction. */
+  get hasFailed(): boolean {
+    return this.#error !== none
+  }
+
+  /** Whether a step may become part of the open transaction. If not, that transaction must end first. */
+  hasRoomFor(step: AttemptStep): boolean {
+    const { count, records, maxRecords } = this.#calls
+    return count === 0 || records + step.records.length <= Math.min(maxRecords, this.#limitOf(step))
+  }
+
+  /** A dead letter has its own transaction, so that another record's error is not mistaken for its own. */
+  #limitOf({ type, records }: AttemptStep): number {
+    return type === 'dead-letter' ? 1 : this.#suspects.limitOf(records[0]!)
+  }
+
+  /** Runs a step as part of the open transaction. Must not be called while the transaction ends. */
+  include(work: () => unknown, step: AttemptStep, position: Position): Promise<void> {
+    const calls = this.#calls
+    calls.begun.set(position, step.nextOffset)
+    calls.count++
+    calls.records += step.records.length
+    calls.maxRecords = Math.min(calls.maxRecords, this.#limitOf(step))
+    calls.last = step
+    return this.#run(work, step, position)
+  }
+
+  async #run(work: () => unknown, step: AttemptStep | null, position: Position): Promise<void> {
+    const { processed } = this.#calls
+    const startMs = this.#ownTimeMs
     this.#running++
     this.#timer ??= this.#cluster.clock.after(intervalMs, () => void this.end())
     try {
       await work()
-      this.#processed.set(position, next)
+      if (step !== null) processed.set(position, step.nextOffset)
     } catch (error) {
-      if (this.#error === none) this.#error = error
+      if (this.#error === none && (step?.type === 'dead-letter' || this.#producerFailure === null))
+        this.#error = error
       throw error
     } finally {
-      const durationMs = this.#cluster.clock.monotonicMs() - startMs
-      if (records.length > 0 && durationMs > this.#state.timeoutMs * shareOfTimeout)
-        this.#slow.push({ records, durationMs })
+      const durationMs = this.#ownTimeMs - startMs
+      if (step?.type === 'run' && durationMs > this.#state.timeoutMs * shareOfTimeout)
+        this.#slow.push({ records: step.records, durationMs })
       if (--this.#running === 0) this.#idle?.()
     }
+  }
+
+  /** A clock that stands still while the brokers take no records, because that does not make a handler slow. */
+  get #ownTimeMs(): number {
+    return this.#cluster.clock.monotonicMs() - this.#sender.buffer.stalledMs
+  }
+
+  get #producerFailure(): Error | null {
+    return this.#sender.failure ?? (this.#sender.isStopped ? new KafkaError('the producer is closed') : null)
   }
 
   /**
@@ -146,7 +201,7 @@ export class ExactlyOnce {
   async rehearse(work: () => unknown, position: Position): Promise<void> {
     if (this.#error === none) this.#error = new KafkaError('the transaction contains a probe')
     try {
-      await this.include(work, [], position, position.done)
+      await this.#run(work, null, position)
     } finally {
       await this.end()
     }
@@ -161,6 +216,7 @@ export class ExactlyOnce {
   /** The program will end. From now on, an error that lasts ends the loop. */
   stop(): void {
     this.#isStopping = true
+    this.#context.changes.notify()
   }
 
   /** Stops waiting for running work. Its transaction is aborted, and no later one is committed. */
@@ -169,9 +225,15 @@ export class ExactlyOnce {
     this.#idle?.()
   }
 
+  /** The consumer no longer waits for the brokers, so closing the producer must not wait for them either. */
+  cutOff(): void {
+    this.#state.isAbandoned = this.#state.isDrivenByConsumer
+  }
+
   /** The loop has ended, so the program may use the producer for transactions of its own. */
   detach(): void {
     this.#state.isDrivenByConsumer = false
+    this.#state.isAbandoned = false
   }
 
   /** Ends the open transaction. */
@@ -196,24 +258,45 @@ export class ExactlyOnce {
     const slow = this.#slow.splice(0)
     // Errors thrown by a handler are counted by the record loop.
     const isCounted = this.#error !== none && !isRecoverable(this.#error)
-    let problem: unknown = null
+    const calls = this.#calls
+    this.#calls = new Calls()
+    let problem: Error | null = null
     if (this.#error === none && !this.#isAbandoned)
       try {
-        return await this.#commit()
+        return await this.#commit(calls)
       } catch (error) {
-        problem = error
-        logOf(this.#cluster).retrying(error as Error)
+        problem = this.#sender.failure ?? asError(error)
       }
     await this.#retry(() => this.#abort())
     this.#error = none
-    this.#processed.clear()
     if (!isCounted && !this.#isAbandoned)
-      for (const { records, durationMs } of slow)
-        this.#listener.timedOut(records, this.#timeoutOf(durationMs))
+      for (const { records, durationMs } of slow) this.#listener.blame(records, this.#timeoutOf(durationMs))
     // The commit may have reached the brokers although it failed here.
     await this.#retry(() => this.#fetcher.rewindToCommitted())
+    if (problem !== null) this.#judge(problem, calls)
+    if (this.#backoffMs > 0) await this.#pause(this.#backoffMs)
+    this.#backoffMs = 0
+  }
+
+  /** Draws the consequences from the error of an aborted transaction. Throws if the loop must end. */
+  #judge(problem: Error, { count, records, begun, last }: Calls): void {
+    if (faultOf(problem) === 'record' && last !== null) {
+      this.#suspects.add(begun, records)
+      if (count === 1) this.#listener.blame(last.records, problem)
+    } else if (this.#context.refusals.tolerate(problem)) this.#backoffMs = refusalBackoffMs
     // Brokers report a timeout like a rival producer. The abort has shown that there is none.
-    if (problem !== null && !isRecoverable(problem) && !(slow.length > 0 && isFencing(problem))) throw problem
+    else if (isRecoverable(problem) || isFencing(problem)) logOf(this.#cluster).retrying(problem)
+    else throw problem
+  }
+
+  async #pause(ms: number): Promise<void> {
+    await this.#context.changes.until(() => this.#isStopping || this.#cluster.isClosed, ms)
+  }
+
+  /** Ends the open transaction, and then holds all work back, so that a lasting error causes no busy loop. */
+  backOff(ms: number): Promise<void> {
+    this.#backoffMs = ms
+    return this.end()
   }
 
   #timeoutOf(durationMs: number): KafkaError {
@@ -237,16 +320,19 @@ export class ExactlyOnce {
       try {
         return await work()
       } catch (error) {
-        if (!isRetriable(error) || this.#cluster.isClosed || this.#isStopping) throw error
-        await this.#cluster.pause(intervalMs)
+        if (this.#cluster.isClosed || this.#isStopping) throw error
+        if (!isRetriable(error) && !this.#context.refusals.tolerate(error)) throw error
+        await this.#pause(isRetriable(error) ? intervalMs : refusalBackoffMs)
       }
   }
 
-  async #commit(): Promise<void> {
+  async #commit({ count, processed }: Calls): Promise<void> {
+    const failure = this.#producerFailure
+    if (count > 0 && failure !== null) throw failure
     const hasRest = this.#commits.uncommitted().length > 0 && this.#context.membership() !== null
-    if (this.#processed.size === 0 && !hasRest) return
+    if (processed.size === 0 && !hasRest) return
     const membership = await this.#commits.awaitMembership()
-    const progress = this.#progress()
+    const progress = progressOf(processed)
     if (membership === null || [...progress.keys()].some(({ state }) => state === 'gone'))
       throw new ServerError(
         errorCode.ILLEGAL_GENERATION,
@@ -270,21 +356,21 @@ export class ExactlyOnce {
     for (const [position, next] of progress) {
       latest(position).committed = next
       this.#fetcher.finish(position, next)
+      this.#suspects.clear(position, next)
       this.#listener.committed(position, next)
     }
-    this.#processed.clear()
   }
+}
 
-  /** The offsets to commit for the processed records. */
-  #progress(): Map<Position, number> {
-    const progress = new Map<Position, number>()
-    for (const [position, next] of this.#processed) {
-      const now = latest(position)
-      if (now === position) progress.set(position, next)
-      else if (!progress.has(now)) progress.set(now, now.done)
-    }
-    return progress
+/** The offsets to commit for the processed records. */
+function progressOf(processed: ReadonlyMap<Position, number>): Map<Position, number> {
+  const progress = new Map<Position, number>()
+  for (const [position, next] of processed) {
+    const now = latest(position)
+    if (now === position) progress.set(position, next)
+    else if (!progress.has(now)) progress.set(now, now.done)
   }
+  return progress
 }
 
 /** The program's position in a partition, after it has gone from one to others. */
@@ -297,5 +383,5 @@ function latest(position: Position): Position {
 /** Whether the same records can be processed in another transaction. */
 function isRecoverable(error: unknown): boolean {
   const hasEnded = error instanceof ServerError && transactionEnded.has(error.code)
-  return hasEnded || isOutdated(error) || isRetriable(error) || error instanceof DeliveryTimeoutError
+  return hasEnded || isOutdated(error) || isRetriable(error) || faultOf(error) === 'outage'
 }

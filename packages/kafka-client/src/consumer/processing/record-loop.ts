@@ -1,8 +1,11 @@
 import { logOf } from '../../cluster/internals.ts'
+import { refusalBackoffMs } from '../../cluster/refusals.ts'
+import { isThenable } from '../../common/callbacks.ts'
 import { diagnostics, traceProcess } from '../../common/diagnostics.ts'
 import { messageWithCauses, stackWithCauses } from '../../common/error-text.ts'
-import { asError, isRetriable } from '../../common/errors.ts'
+import { asError } from '../../common/errors.ts'
 import type { ReceivedRecord } from '../../common/records.ts'
+import { DecoderError } from '../../formats/decoding.ts'
 import { defaultMaxPollIntervalMs } from '../consumer-options.ts'
 import type { ConsumerContext } from '../context.ts'
 import type { Fetcher } from '../fetcher.ts'
@@ -84,7 +87,7 @@ export class RecordLoop {
     if (exactlyOnce !== null)
       this.#transactions = new ExactlyOnce(context, fetcher, commits, exactlyOnce, {
         committed: (position, next) => this.#clearFailures(position, next),
-        timedOut: (records, error) => this.#countFailure(records, error),
+        blame: (records, error) => this.#countFailure(records, error),
         fail: error => this.#fail(error),
       })
   }
@@ -96,12 +99,12 @@ export class RecordLoop {
     const { options, watchdog, changes } = this.#context
     watchdog.limit(options.maxPollIntervalMs ?? defaultMaxPollIntervalMs)
     try {
-      await this.#transactions?.start()
-      await this.#deadLetters?.start()
+      // During an outage, the start can take minutes.
+      await Promise.race([this.#start(), changes.until(() => this.#isOver)])
       while (!this.#isOver) {
         const { free } = this.#slots
         if (free <= 0) await changes.until(() => this.#isOver || this.#slots.free > 0)
-        else for (const batch of await this.#fetcher.take(pollMs, free)) void this.#runTask(batch)
+        else for (const batch of await this.#fetcher.takePatiently(pollMs, free)) void this.#runTask(batch)
       }
     } catch (error) {
       this.#fail(error as Error)
@@ -113,6 +116,11 @@ export class RecordLoop {
     // Only an abandoned task can still be writing a dead letter, and its record will be processed again.
     this.#deadLetters?.stop()
     if (this.#failure !== null) throw this.#failure
+  }
+
+  async #start(): Promise<void> {
+    await this.#transactions?.start()
+    await this.#deadLetters?.start()
   }
 
   /** Waits for the program to finish its current records, then ends the loop. */
@@ -135,6 +143,11 @@ export class RecordLoop {
     this.#transactions?.abandon()
     this.#context.positions.all.forEach(abortWork)
     this.#context.changes.notify()
+  }
+
+  /** After `abandon`: nobody waits for the end of the loop any more. */
+  cutOff(): void {
+    this.#transactions?.cutOff()
   }
 
   get #isOver(): boolean {
@@ -197,6 +210,7 @@ export class RecordLoop {
         // Commits the earlier records, so that they are not processed again if this one fails again.
         await this.#transactions?.end()
       } else if (loading) hasSchemas = await this.#loadSchemas(loading, step.records, running)
+      else if (this.#transactions?.hasRoomFor(step) === false) await this.#transactions.end()
       else {
         const attempt = new RunningAttempt(this.#view, position, step.nextOffset, step.failures, work)
         try {
@@ -204,7 +218,7 @@ export class RecordLoop {
           if (isThenable(result)) await result
           this.#succeeded(task, step, position, attempt)
         } catch (error) {
-          await this.#failed(task, step, attempt, error)
+          await this.#failed(running, step, attempt, error)
         }
       }
     }
@@ -273,23 +287,43 @@ export class RecordLoop {
   /** Waits until the schemas of the records have been loaded. Returns false if loading fails. */
   async #loadSchemas(loading: Promise<unknown>, records: ReceivedRecord[], running: RunningTask) {
     try {
-      await loading
-      return true
+      return await this.#whileActive(loading, running.position)
     } catch (error) {
-      if (!isRetriable(error)) this.#countFailure(records, error as Error)
-      else {
-        // The registry is down, which says nothing about the records.
-        logOf(this.#context.cluster).retrying(error as Error)
-        await this.#backOff(schemaRetryMs, running)
-      }
+      if (error instanceof DecoderError) await this.#awaitDecoder(error, running)
+      else this.#countFailure(records, error as Error)
       return false
     }
+  }
+
+  /** Waits for work, but only while the partition is active. Returns whether the work is done. */
+  async #whileActive(work: Promise<unknown>, position: Position): Promise<boolean> {
+    const { changes } = this.#context
+    let isSettled = false
+    const done = work.finally(() => {
+      isSettled = true
+      changes.notify()
+    })
+    await Promise.race([done, changes.until(() => isSettled || !this.#isActive(position))])
+    if (isSettled) await done
+    return isSettled
+  }
+
+  /** Waits before decoding is tried again. Throws if it can never succeed. No record is at fault. */
+  async #awaitDecoder(error: DecoderError, running: RunningTask): Promise<void> {
+    if (!error.isRetriable) throw error
+    logOf(this.#context.cluster).retrying(error)
+    await this.#waitOut(schemaRetryMs, running)
+  }
+
+  /** Waits after a failure that does not count. An aborted transaction restarts all tasks, so all must wait. */
+  #waitOut(ms: number, running: RunningTask): Promise<void> {
+    return this.#transactions?.hasFailed ? this.#transactions.backOff(ms) : this.#backOff(ms, running)
   }
 
   #attempt(step: AttemptStep, position: Position, attempt: RunningAttempt): unknown {
     if (this.#transactions === null) return this.#call(step, position, attempt)
     const work = () => attempt.unlessAborted(() => this.#call(step, position, attempt))
-    return this.#transactions.include(work, step.records, position, step.nextOffset)
+    return this.#transactions.include(work, step, position)
   }
 
   /** Calls the handler with records, or writes a dead letter. */
@@ -324,11 +358,17 @@ export class RecordLoop {
   }
 
   /** Handles a failed attempt to process records. Throws if a dead letter cannot be written. */
-  async #failed(task: PartitionTask, step: AttemptStep, attempt: RunningAttempt, thrown: unknown) {
+  async #failed(running: RunningTask, step: AttemptStep, attempt: RunningAttempt, thrown: unknown) {
     if (this.#isDiscarded(attempt)) return
-    task.failed()
+    running.task.failed()
+    if (thrown instanceof DecoderError) {
+      return this.#awaitDecoder(thrown, running)
+    }
     if (this.#transactions?.isCauseOfAbort(thrown) ?? true) {
-      if (step.type === 'dead-letter') throw asError(thrown)
+      if (step.type === 'dead-letter') {
+        if (!this.#context.refusals.tolerate(thrown)) throw asError(thrown)
+        return this.#waitOut(refusalBackoffMs, running)
+      }
       const error = asError(thrown)
       this.#countFailure(step.records, error)
       if (step.records.length === 1) this.#outages?.judge(step.records[0]!, error)
@@ -378,9 +418,4 @@ export class RecordLoop {
     this.#slots.release(running)
     await changes.until(() => !this.#isActive(running.position) || cluster.isClosed, ms)
   }
-}
-
-/** Query builders of databases are not promises, but start their query when they are awaited. */
-function isThenable(value: unknown): boolean {
-  return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function'
 }

@@ -1,14 +1,16 @@
 import { errorCode } from '@vivarium/kafka-protocol'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import { backoff } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { commitOnce } from '../../cluster/group-offsets.ts'
 import { logOf } from '../../cluster/internals.ts'
 import { isRetriable, KafkaError, ServerError } from '../../common/errors.ts'
-import type { Membership, PartitionOffset } from '../../common/records.ts'
+import { attribute } from '../../common/faults.ts'
+import type { Membership, PartitionOffset, TopicPartition } from '../../common/records.ts'
 import { settlesWithin } from '../../common/timeouts.ts'
 import type { ConsumerContext } from '../context.ts'
 import { CommitSchedule } from './commit-schedule.ts'
-import type { Position, Positions } from './positions.ts'
+import { nameOf, type Position, type Positions } from './positions.ts'
 
 /**
  * How often all offsets are committed again, even if they have not changed. Old brokers expire an offset some
@@ -42,6 +44,8 @@ export class OffsetCommits {
   #last: Promise<unknown> = Promise.resolve()
   #repeatedAllAtMs: number
   #isStopped = false
+  /** By partition, the positions that were given up with uncommitted records since the last `takeMissed`. */
+  readonly #dropped = new Map<string, Position>()
   /** Commits the offsets in transactions; null outside of the exactly-once loop. */
   #transact: (() => Promise<void>) | null = null
 
@@ -84,8 +88,28 @@ export class OffsetCommits {
     this.#once(isTimeForAll).catch((error: Error) => {
       if (isOutdated(error) || this.#cluster.isClosed) return
       if (isRetriable(error)) logOf(this.#cluster).retrying(error)
-      else this.#context.fail(error)
+      // Unless this member is fenced, a later commit may succeed, and makes up for this one.
+      else this.#context.fail(isRefusedCommit(error) ? attribute(error, 'refusal') : error)
     })
+  }
+
+  /** Notes that a partition may have another owner now. */
+  dropped(position: Position): void {
+    if (position.next !== (position.committed ?? position.first))
+      this.#dropped.set(partitionKey(position), position)
+  }
+
+  /**
+   * Call it after `now`. Returns the partitions whose records that commit has not covered, because the consumer
+   * lost them before.
+   */
+  takeMissed(): TopicPartition[] {
+    const missed = [...this.#dropped.values()].filter(({ topic, partition, state, next }) => {
+      const { committed } = this.#positions.get(topic, partition)!
+      return state === 'gone' && (committed ?? -1) < next
+    })
+    this.#dropped.clear()
+    return missed.map(nameOf)
   }
 
   /**
@@ -101,16 +125,21 @@ export class OffsetCommits {
     const deadlineMs = this.#cluster.clock.monotonicMs() + this.#cluster.retryForMs
     let problem = new KafkaError('the offsets are not committed: the group still rebalances')
     let retries = 0
+    let mayThrowIfLost = true
     while (pending.length > 0) {
       if (this.#cluster.isClosed || this.#isStopped)
         throw new KafkaError('the offsets are not committed: the consumer is closed')
       if (this.#context.membership() !== null)
         try {
-          for (const { topic, partition } of pending)
+          for (const { topic, partition } of mayThrowIfLost ? pending : [])
             this.#refuseIfLost(topic, partition, offsets !== undefined)
           for (const [index, offset] of (offsets ?? []).entries())
             this.#refuseIfOvertaken(offset, before![index])
-          return await this.#once(false, offsets)
+          await this.#once(false, offsets)
+          // A rebalance may have begun while this commit waited for the previous one.
+          if (offsets !== undefined || this.#context.membership() !== null || this.uncommitted().length === 0)
+            return
+          mayThrowIfLost = false
         } catch (error) {
           if (error instanceof LostError || !(isOutdated(error) || isRetriable(error))) throw error
           problem = error as KafkaError
@@ -152,6 +181,7 @@ export class OffsetCommits {
    * partitions resumes at the previously committed offsets.
    */
   async last(): Promise<void> {
+    if (this.#context.isStopped && !this.#cluster.isClosed) return
     const commit = this.#cluster.retry(() => this.#once(), lastCommitMs)
     const isOver = await settlesWithin(this.#cluster.clock, commit, lastCommitMs)
     const problem = isOver
@@ -210,6 +240,10 @@ class LostError extends ServerError {
       'the group has given the partition to another member, which reads again from the last committed offset',
     )
   }
+}
+
+function isRefusedCommit(error: Error): boolean {
+  return error instanceof ServerError && error.code !== errorCode.FENCED_INSTANCE_ID
 }
 
 export function isOutdated(error: unknown): boolean {

@@ -1,0 +1,183 @@
+// Every call after `close` settles, and work that was cut short never looks complete.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { avro, schemaRegistry } from '../src/formats/avro.ts'
+import { GroupConsumer, JobQueue, Producer, readTopics, TransactionalProducer, topic } from '../src/index.ts'
+import { avroText, FlakyRegistry, registryTroubles } from './refusals.ts'
+import { type Scene, simulated } from './simulated.ts'
+
+const source = { groupId: 'g', topics: ['in'], startAt: 'earliest' } as const
+const membersOf = async ({ admin }: Scene) => (await admin.describeConsumerGroups(['g']))[0].members
+
+test(
+  'eachRecord resolves quietly if the consumer was closed before',
+  simulated(async scene => {
+    await scene.topicWith('in', 1)
+    const consumer = new GroupConsumer(scene.cluster, source)
+    const closing = consumer.close({ timeoutMs: 20_000 })
+    await consumer.eachRecord(() => assert.fail('the consumer is closed'))
+    await closing
+    await consumer.eachBatch(() => assert.fail('the consumer is closed'))
+    assert.deepEqual(scene.warnings, [])
+  }),
+)
+
+for (const isStarted of [true, false])
+  for (const kind of ['eachRecord', 'exactlyOnce', 'eachJob'])
+    test(
+      `${kind} ends with the timeout of close, in an outage that begins ${isStarted ? 'after' : 'before'} its start`,
+      simulated(async scene => {
+        await Promise.all([scene.topicWith('in', 500), scene.topicWith('out', 0)])
+        const client = scene.connect()
+        const cutOff = () => scene.world.partition(['10.0.9.2'], [scene.brokers[0]!.host], false)
+        if (!isStarted) cutOff()
+        const reader = kind === 'eachJob' ? new JobQueue(client, source) : new GroupConsumer(client, source)
+        const producer = new TransactionalProducer(client, { transactionalId: 't' })
+        let calls = 0
+        const handle = async () => {
+          if (kind === 'exactlyOnce') await producer.send({ topic: 'out', value: 'x' })
+          await scene.sleep(20)
+          if (++calls === 50) cutOff()
+        }
+        const options = { deadLetters: 'out', ...(kind === 'exactlyOnce' && { exactlyOnce: producer }) }
+        const loop =
+          reader instanceof JobQueue ? reader.eachJob(handle, options) : reader.eachRecord(handle, options)
+        await scene.sleep(12_000)
+        const closingMs = await scene.timeOf(async () => {
+          await Promise.all([reader.close({ timeoutMs: 5_000 }), loop])
+          await producer.close()
+        })
+        assert.ok(closingMs <= 7_010, `it took ${closingMs} ms`)
+        if (isStarted) assert.ok(scene.hasWarned(/may be (processed|delivered) again/))
+      }),
+    )
+
+test(
+  'a queue that waits for the schema registry can be closed',
+  simulated(async scene => {
+    using registry = new FlakyRegistry()
+    registry.trouble = registryTroubles.overload
+    await scene.topicWith('in', 0)
+    await new Producer(scene.cluster).send({ topic: 'in', value: avroText(1, 'a') })
+    const topics = [topic('in', { value: avro(schemaRegistry(registry.url), 'in-value', 'string') })]
+    const queue = new JobQueue(scene.cluster, { ...source, topics })
+    const loop = queue.eachJob(() => {})
+    await scene.waitFor(() => scene.hasWarned(/503/))
+    assert.ok((await scene.timeOf(() => Promise.all([queue.close(), loop]))) < 2_000)
+  }),
+)
+
+for (const closesProducer of [true, false])
+  test(
+    `closing the ${closesProducer ? 'producer' : 'cluster'} waits until the broker has read the records with acks 0`,
+    simulated(async scene => {
+      await scene.topicWith('out', 0)
+      const client = scene.connect()
+      const producer = new Producer(client, { acks: 0 })
+      await producer.send({ topic: 'out', value: 'first' })
+      scene.brokers[0]!.machine.freeze()
+      await producer.send({ topic: 'out', value: 'last' })
+      void scene.sleep(500).then(() => scene.brokers[0]!.machine.thaw())
+      assert.ok((await scene.timeOf(() => (closesProducer ? producer : client).close())) >= 500)
+      await client.close()
+      assert.deepEqual([await scene.values('out'), scene.warnings], [['first', 'last'], []])
+    }),
+  )
+
+test(
+  'a producer refuses records during close, and writes the earlier ones',
+  simulated(async scene => {
+    await scene.topicWith('out', 0)
+    const producer = new Producer(scene.connect())
+    const sent = producer.send({ topic: 'out', value: 'early' })
+    const closing = producer.close()
+    assert.throws(() => producer.add('out', 0, null, 'late', 0), /the producer is closed/)
+    await assert.rejects(producer.send({ topic: 'out', value: 'late' }), /the producer is closed/)
+    await Promise.all([sent, closing])
+    assert.deepEqual(await scene.values('out'), ['early'])
+  }),
+)
+
+test(
+  'reading until the end throws if the client is closed first',
+  simulated(async scene => {
+    await scene.topicWith('in', 1)
+    await new Producer(scene.cluster).send({ topic: 'in', value: 'second batch' })
+    const client = scene.connect()
+    const options = { untilEnd: true, maxPartitionFetchBytes: 1 }
+    await assert.rejects(async () => {
+      for await (const _ of readTopics(client, [{ topic: 'in' }], options)) await client.close()
+    }, /closed before the end of in/)
+  }),
+)
+
+for (const protocol of ['classic', 'consumer'] as const) {
+  const revocations: Record<string, (consumer: GroupConsumer) => Promise<void>> = {
+    throws: () => Promise.reject(new Error('no database')),
+    hangs: () => new Promise(() => {}),
+    'closes the consumer': consumer => consumer.close(),
+  }
+  for (const [name, onRevoked] of Object.entries(revocations))
+    test(
+      `a consumer leaves its group at close, even if onRevoked ${name} (${protocol} protocol)`,
+      simulated(async scene => {
+        await scene.topicWith('in', 1)
+        const consumer: GroupConsumer = new GroupConsumer(scene.connect(), {
+          ...source,
+          protocol,
+          commitIntervalMs: 60_000,
+          onRevoked: () => onRevoked(consumer),
+        })
+        await consumer.poll(30_000)
+        await consumer.close({ timeoutMs: 1_000 })
+        await scene.sleep(1_000)
+        const isClean = name === 'closes the consumer'
+        assert.deepEqual(await membersOf(scene), [])
+        assert.equal((await scene.committed('g')).includes(1), isClean)
+        assert.equal(scene.hasWarned(/may be processed again/), !isClean)
+      }),
+    )
+}
+
+test(
+  'commit warns of the partitions that were lost before it, and lists them',
+  simulated(async scene => {
+    await scene.topicWith('in', 1)
+    const consumer = new GroupConsumer(scene.connect(), {
+      ...source,
+      commits: false,
+      maxPollIntervalMs: 1_000,
+    })
+    await consumer.poll(30_000)
+    await scene.sleep(3_000)
+    await consumer.commit()
+    assert.deepEqual(consumer.lostPartitions, [{ topic: 'in', partition: 0 }])
+    assert.ok(scene.hasWarned(/commit\(\) has left out in-0/))
+    assert.equal((await consumer.poll(30_000)).length, 1)
+    await consumer.commit()
+    assert.deepEqual([consumer.lostPartitions, await scene.committed('g')], [[], [1]])
+  }),
+)
+
+for (const kind of ['consumer', 'queue'])
+  test(
+    `closing a ${kind} from a timer that an earlier handler has set waits for the running handler`,
+    simulated(async scene => {
+      await scene.topicWith('in', 2)
+      const reader =
+        kind === 'queue' ? new JobQueue(scene.cluster, source) : new GroupConsumer(scene.cluster, source)
+      const events: string[] = []
+      const handle = async ({ offset }: { offset: number }) => {
+        if (offset === 0)
+          return void scene
+            .sleep(1_000)
+            .then(() => reader.close())
+            .then(() => events.push('closed'))
+        await scene.sleep(2_000)
+        events.push('handled')
+      }
+      await (reader instanceof JobQueue ? reader.eachJob(handle) : reader.eachRecord(handle))
+      await scene.waitFor(() => events.length === 2)
+      assert.deepEqual(events, ['handled', 'closed'])
+    }),
+  )
