@@ -152,3 +152,10 @@ test('the single executable runs everything without Node, also under the names o
   // It finds the server until that has exited.
   while (run('zookeeper-server-stop.sh').status === 0);
 })
+
+test('the packages hold the Kafka client in a few modules, because each module slows its import down', () => {
+  for (const lib of [join(built, 'lib'), join(folder, 'clients', 'kafka-client', 'lib')]) {
+    const modules = globSync('{bytes,platform,kafka-protocol,kafka-client}/dist/**/*.js', { cwd: lib })
+    assert.ok(modules.length > 0 && modules.length < 100, `${lib} has ${modules.length} modules`)
+  }
+})

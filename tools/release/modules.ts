@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
 import { rolldown } from 'rolldown'
+import { mergedModules } from './merged-modules.ts'
 import { type Manifest, type Published, root, scope, threadFiles } from './published.ts'
 
 /**
@@ -27,6 +28,7 @@ export async function writeModules(
     resolve: { conditionNames: ['source'] },
     external: (id, importer) => isOutside(id, importer, packages, outside),
     plugins: [
+      await mergedModules(packages),
       {
         name: 'own name',
         // A package finds its own programs by its own name.
