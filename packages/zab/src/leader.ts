@@ -105,6 +105,7 @@ export class Leader {
   /** The newest transaction that each server has on disk. */
   readonly #acked = new Map<Sid, bigint>()
   readonly #syncs = new Fifo<{ zxid: bigint; round: number; onSynced: () => void }>()
+  readonly #confirmations = new Fifo<{ round: number; onConfirmed: () => void }>()
   #round = 0
   /** The newest ping round to which each learner has replied. */
   readonly #confirmed = new Map<Sid, number>()
@@ -410,6 +411,23 @@ export class Leader {
     this.#answerSyncs()
   }
 
+  /**
+   * Calls `onConfirmed` once a quorum has confirmed after this call that it still follows this leader. No other
+   * leader can then have committed anything before this call. Unlike a sync, this waits for no disk.
+   */
+  afterConfirmation(onConfirmed: () => void): void {
+    if (this.#phase !== 'broadcast') return
+    this.#confirmations.push({ round: ++this.#round, onConfirmed })
+    this.#effects.confirm(this.#round)
+    this.#answerConfirmations()
+  }
+
+  #answerConfirmations(): void {
+    const waiting = this.#confirmations
+    while (waiting.length > 0 && this.#phase === 'broadcast' && this.#isConfirmedSince(waiting.peek()!.round))
+      waiting.shift()!.onConfirmed()
+  }
+
   /** Syncs that wait for a reply. */
   get pendingSyncs(): number {
     return this.#syncs.length
@@ -424,6 +442,7 @@ export class Leader {
   confirmed(sid: Sid, round: number, nowMs: number): void {
     this.#heard.set(sid, nowMs)
     this.#confirmed.set(sid, round)
+    this.#answerConfirmations()
     if (this.#syncs.length > 0) this.#answerSyncs()
   }
 

@@ -21,6 +21,14 @@ export const zookeeper: Breaches = {
       title: 'replies have the order of the requests',
     },
   ],
+  'zookeeper-server/src/roles/serving.ts': [
+    {
+      right: 'this.#interrupted.get(id)?.push(connection.holdRequests())',
+      wrong: '',
+      test: 'zookeeper-server/test/simulation/lost-connections.unit.test.ts',
+      title: 'a local session that moves from the follower to the follower reads',
+    },
+  ],
   'zookeeper-server/src/quorum/history/history-guard.ts': [
     {
       right: 'this.#note(this.#database.tree.lastProcessedZxid)',

@@ -352,6 +352,11 @@ export class ClientConnection implements Requester {
     this.proceed()
   }
 
+  /** Makes the requests wait for the session's earlier writes, until the returned function is called. */
+  holdRequests(): () => void {
+    return this.#intake.hold()
+  }
+
   /** Handles the requests that had to wait. */
   proceed(): void {
     this.#intake.proceed()

@@ -7,6 +7,7 @@
  *
  *     obstacle   cause                                             ends with
  *     login      the session or an authentication step is pending  `proceed`
+ *     session    an earlier connection may have a pending write    the release of each `hold`
  *     tree       it may concern a large session that is ending     the end of that transaction
  *     reader     the client has not read its earlier replies       the socket's drain
  *     memory     all clients together have too many unread bytes   room below the shared bound
@@ -38,7 +39,7 @@ export interface Frame {
   readonly isOversized: boolean
 }
 
-type Obstacle = 'login' | 'tree' | 'reader' | 'memory' | 'writes' | 'turn'
+type Obstacle = 'login' | 'session' | 'tree' | 'reader' | 'memory' | 'writes' | 'turn'
 
 /** The server handles no request of a client that has this many bytes of unread replies. */
 const maxUnsentBytes = 1024 * 1024
@@ -53,6 +54,9 @@ const freeReplyBytes = 2 * 1024
 const cheapBytes = 16 * 1024
 /** The size up to which the backlog of a client that does not read may grow, so that its pings are seen. */
 const maxBacklogBytes = 128 * 1024
+
+/** Requests that neither read nor write znodes. */
+const statelessOpCodes: ReadonlySet<number> = new Set([opCode.ping, opCode.auth, opCode.sasl])
 
 export interface IntakeHost {
   readonly tree: DataTree
@@ -86,6 +90,7 @@ export class Intake {
   #isCostly = false
   /** How many more plain reads of this chunk need no checks. Such reads cannot create an obstacle. */
   #freeReads = 0
+  #holds = 0
   readonly #share = new Share(() => this.proceed())
 
   constructor(client: IntakeClient, host: IntakeHost, replies: ReplyStream) {
@@ -119,6 +124,14 @@ export class Intake {
     this.#isCostly = this.#client.requests.replyBytesOf(bytes, start, end) > smallReplyBytes
     this.#awaitEnd(this.#obstacle)
     return false
+  }
+
+  /** Holds all requests that concern znodes, until the returned function is called. */
+  hold(): () => void {
+    this.#holds++
+    return () => {
+      if (--this.#holds === 0 && this.#obstacle === 'session') this.#queueUp()
+    }
   }
 
   /** Call before the requests of a received chunk. */
@@ -160,6 +173,7 @@ export class Intake {
     const { requests, socket, isLoggingIn } = this.#client
     const { tree, unsent, shares, stats } = this.#host
     if (isLoggingIn) return 'login'
+    if (this.#holds > 0 && !statelessOpCodes.has(code)) return 'session'
     if (tree.isPartial && !avoidsPartialTxn(tree, code, bytes, start + requestHeaderBytes, end)) return 'tree'
     const { bufferedBytes } = this.#replies
     // Asking the socket is slow, and its answer does not change while replies are collected.

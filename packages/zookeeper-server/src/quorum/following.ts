@@ -1,4 +1,3 @@
-import { MalformedBytesError } from '@vivarium/bytes'
 import {
   assert,
   backoff,
@@ -12,7 +11,7 @@ import { pushTo } from '@vivarium/platform/internal/base'
 import { Learner, LearnerError, type Sid, type Work } from '@vivarium/zab'
 import { encode, formatZxid, learnerInfo, packetType, type QuorumPacket } from '@vivarium/zookeeper-protocol'
 import { type Configuration, configurationIn, parseConfiguration } from '../members/configuration.ts'
-import { type ForwardedRequest, Forwarding, type Upstream } from '../roles/forwarding.ts'
+import { type ForwardedRequest, Forwarding, type SessionState, type Upstream } from '../roles/forwarding.ts'
 import { msSince } from '../stats.ts'
 import { DataError } from '../storage/data-error.ts'
 import type { LogListener } from '../storage/txn-log.ts'
@@ -25,6 +24,7 @@ import type { Master } from './masters.ts'
 import type { MemberContext } from './member.ts'
 import { ObserverMaster } from './observer-master.ts'
 import { PeerStream } from './peer-stream.ts'
+import { decodeRevalidation } from './revalidation.ts'
 
 /**
  * Backoff before the first retry, because a newly elected leader may not be listening yet. The backoff
@@ -65,7 +65,7 @@ export class Following implements Upstream, LogListener {
   /** Callbacks of pending syncs, in the order in which the leader will answer them. */
   readonly #syncs: (() => void)[] = []
   /** Callbacks of pending revalidations, by session and in order. */
-  readonly #revalidations = new Map<bigint, ((isAlive: boolean) => void)[]>()
+  readonly #revalidations = new Map<bigint, ((state: SessionState) => void)[]>()
   /** The next leader, if the reconfiguration that is being committed names one. */
   #nextLeader: Sid | undefined
   /** The server to which this one is connected as a learner. */
@@ -102,7 +102,7 @@ export class Following implements Upstream, LogListener {
         clients.begin(this.#forwarding)
         context.established(this.#learner.epoch!)
         if (!this.isObserver && context.observerMaster.port > 0)
-          this.#observers = new ObserverMaster(context, this.#learner.epoch!, this)
+          this.#observers = new ObserverMaster(context, this.#learner.epoch!, this, this.#forwarding)
       },
       append: (zxid, entry) => database.append(zxid, entry as Buffer, this),
       commit: (zxid, entry) => {
@@ -180,9 +180,8 @@ export class Following implements Upstream, LogListener {
       if (packet.type === packetType.PING) {
         this.#pong(packet.zxid)
       } else if (packet.type === packetType.REVALIDATE) {
-        if (packet.data === null || packet.data.length < 9)
-          throw new MalformedBytesError('a REVALIDATE without a result')
-        this.#revalidated(packet.data.readBigInt64BE(0), packet.data[8] !== 0)
+        const { sessionId, state } = decodeRevalidation(packet.data)
+        this.#revalidated(sessionId, state)
       } else {
         const isLeaving =
           membership.isDynamic && concernsMembers(packet) && (await this.#followMembers(packet))
@@ -456,7 +455,8 @@ export class Following implements Upstream, LogListener {
     this.forward(request)
   }
 
-  revalidate(id: bigint, timeoutMs: number, onAnswer: (isAlive: boolean) => void): void {
+  revalidate(id: bigint, timeoutMs: number, onAnswer: (state: SessionState) => void): void {
+    this.#observers?.sessionMovedHere(id)
     pushTo(this.#revalidations, id, onAnswer)
     const data = Buffer.alloc(12)
     data.writeBigInt64BE(id, 0)
@@ -464,10 +464,10 @@ export class Following implements Upstream, LogListener {
     this.#stream?.send(packetType.REVALIDATE, -1n, data)
   }
 
-  #revalidated(id: bigint, isAlive: boolean): void {
+  #revalidated(id: bigint, state: SessionState): void {
     const asked = this.#revalidations.get(id) ?? []
     const onAnswer = asked.shift()
-    this.#context.database.commits.add(() => onAnswer?.(isAlive))
+    this.#context.database.commits.add(() => onAnswer?.(state))
     if (asked.length === 0) this.#revalidations.delete(id)
   }
 }

@@ -14,7 +14,7 @@ import {
   ruleOf,
 } from '../members/configuration.ts'
 import { reconfigured } from '../members/reconfiguration.ts'
-import type { ForwardedRequest } from '../roles/forwarding.ts'
+import type { ForwardedRequest, SessionState } from '../roles/forwarding.ts'
 import { Ordering, type Quorum } from '../roles/ordering.ts'
 import type { LogListener } from '../storage/txn-log.ts'
 import { Refusal } from '../writes/refusal.ts'
@@ -238,8 +238,9 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
   revalidateFor(learner: LearnerHandler, sessionId: bigint, timeoutMs: number): void {
     this.#leader.heardFrom(learner.sid, this.#nowMs)
     this.#context.stats.sessionsRevalidated++
-    const isAlive = this.#ordering?.revalidateForLearner(learner.sid, sessionId, timeoutMs) ?? false
-    learner.revalidated(sessionId, isAlive)
+    const answer = (state: SessionState) => learner.revalidated(sessionId, state)
+    if (this.#ordering === null) answer('ended')
+    else this.#ordering.revalidateForLearner(learner.sid, sessionId, timeoutMs, answer)
   }
 
   syncFor(learner: LearnerHandler): void {
@@ -380,6 +381,10 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
 
   afterOutstanding(onSynced: () => void): void {
     this.#leader.afterOutstanding(onSynced)
+  }
+
+  afterConfirmation(onConfirmed: () => void): void {
+    this.#leader.afterConfirmation(onConfirmed)
   }
 
   /** Sends one ping for all syncs of an event-loop tick. */

@@ -12,9 +12,10 @@ import {
   type QuorumPacket,
 } from '@vivarium/zookeeper-protocol'
 import { configurationText } from '../members/configuration.ts'
-import type { ForwardedRequest } from '../roles/forwarding.ts'
+import type { ForwardedRequest, SessionState } from '../roles/forwarding.ts'
 import type { MemberContext } from './member.ts'
 import type { PeerStream } from './peer-stream.ts'
+import { encodeRevalidation } from './revalidation.ts'
 
 const endOfSnapshot = Buffer.from('\0\0\0\x0aBenWasHere', 'latin1')
 /** A learner with this many unanswered pings is considered dead. */
@@ -168,10 +169,8 @@ export class LearnerHandler {
     this.#master.revalidateFor(this, data.readBigInt64BE(0), data.readInt32BE(8))
   }
 
-  revalidated(sessionId: bigint, isAlive: boolean): void {
-    const verdict = Buffer.alloc(9)
-    verdict.writeBigInt64BE(sessionId, 0)
-    verdict[8] = isAlive ? 1 : 0
+  revalidated(sessionId: bigint, state: SessionState): void {
+    const verdict = encodeRevalidation(sessionId, state)
     this.stream.send(packetType.REVALIDATE, -1n, verdict)
   }
 

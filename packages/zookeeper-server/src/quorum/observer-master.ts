@@ -1,7 +1,7 @@
 import { background, type Listener, type Timer } from '@vivarium/platform'
 import type { Sid } from '@vivarium/zab'
 import { counterOf, formatZxid } from '@vivarium/zookeeper-protocol'
-import type { ForwardedRequest, Upstream } from '../roles/forwarding.ts'
+import type { ForwardedRequest, Forwarding, Upstream } from '../roles/forwarding.ts'
 import { listenOnAny } from './addresses.ts'
 import type { LearnerHandler, LearnerMaster } from './learner-handler.ts'
 import { Learners } from './learners.ts'
@@ -22,6 +22,12 @@ export class ObserverMaster implements LearnerMaster {
   readonly #context: MemberContext
   readonly #epoch: bigint
   readonly #upstream: Upstream
+  readonly #role: Forwarding
+  /**
+   * The server at which each resumed session is connected. The leader cannot tell this follower from its
+   * observers, so it would accept a late write from one of them after the session has moved to another.
+   */
+  readonly #owners = new Map<bigint, Sid>()
   readonly #learners: Learners
   #listeners: Listener[] = []
   readonly #timer: Timer
@@ -30,7 +36,8 @@ export class ObserverMaster implements LearnerMaster {
   #touched = new Map<bigint, number>()
 
   /** `epoch`: that of the current leader. */
-  constructor(context: MemberContext, epoch: bigint, upstream: Upstream) {
+  constructor(context: MemberContext, epoch: bigint, upstream: Upstream, role: Forwarding) {
+    this.#role = role
     this.#context = context
     this.#epoch = epoch
     this.#upstream = upstream
@@ -66,6 +73,7 @@ export class ObserverMaster implements LearnerMaster {
   }
 
   #ping(): void {
+    this.#forgetEndedSessions()
     for (const learner of this.#learners) learner.ping(this.#context.database.tree.lastProcessedZxid, 0)
   }
 
@@ -119,15 +127,34 @@ export class ObserverMaster implements LearnerMaster {
   }
 
   revalidateFor(learner: LearnerHandler, sessionId: bigint, timeoutMs: number): void {
-    this.#upstream.revalidate(sessionId, timeoutMs, isAlive => learner.revalidated(sessionId, isAlive))
+    this.#role.disconnect(sessionId)
+    this.#upstream.revalidate(sessionId, timeoutMs, state => learner.revalidated(sessionId, state))
+    this.#owners.set(sessionId, learner.sid)
+  }
+
+  /** Call before this server asks the leader to revalidate a session. */
+  sessionMovedHere(sessionId: bigint): void {
+    this.#owners.set(sessionId, this.#context.myId)
+  }
+
+  #forgetEndedSessions(): void {
+    for (const id of this.#owners.keys())
+      if (!this.#context.database.sessions.has(id)) this.#owners.delete(id)
   }
 
   syncFor(learner: LearnerHandler, request: ForwardedRequest): void {
     this.#upstream.sync(request, () => learner.synced())
   }
 
-  submitFor(_learner: LearnerHandler, request: ForwardedRequest): void {
-    this.#upstream.forward(request)
+  submitFor({ sid }: LearnerHandler, request: ForwardedRequest): void {
+    const { sessionId } = request
+    const owner = this.#owners.get(sessionId) ?? sid
+    if (owner === sid) return this.#upstream.forward(request)
+    this.#context.log
+      .named('ObserverMaster')
+      .info(
+        `Dropping a write from server ${sid}: session 0x${formatZxid(sessionId)} has moved to server ${owner}`,
+      )
   }
 
   /** Observers get only committed transactions. */

@@ -1,4 +1,4 @@
-import { encode, type Id, opCode, syncRequest, type TxnHeader } from '@vivarium/zookeeper-protocol'
+import { encode, type Id, opCode, syncRequest } from '@vivarium/zookeeper-protocol'
 import type { ClientConnection } from '../clients/connection.ts'
 import type { PendingOperation } from '../clients/requests.ts'
 import type { Applied } from '../tree/data-tree.ts'
@@ -17,6 +17,12 @@ export interface ForwardedRequest {
   readonly authInfo: readonly Id[]
 }
 
+/**
+ * The leader's verdict on a session that a client resumes. `settled` means that the session is alive, and that
+ * the commits of all its writes precede the verdict. If it is only `alive`, a write may still be pending.
+ */
+export type SessionState = 'ended' | 'alive' | 'settled'
+
 /** The connection to the leader. */
 export interface Upstream {
   /** Asks the leader to order this request. */
@@ -26,8 +32,10 @@ export interface Upstream {
    */
   sync(request: ForwardedRequest, onSynced: () => void): void
   /** Asks the leader whether a session is alive. */
-  revalidate(sessionId: bigint, timeoutMs: number, onAnswer: (isAlive: boolean) => void): void
+  revalidate(sessionId: bigint, timeoutMs: number, onAnswer: (state: SessionState) => void): void
 }
+
+const plainSync = encode(syncRequest, { path: '/' })
 
 /**
  * The role of a follower or observer. Forwards the writes of its clients to the leader, and answers them when
@@ -37,8 +45,6 @@ export class Forwarding extends Serving {
   readonly name: 'follower' | 'observer'
   readonly tracker = null
   readonly #upstream: Upstream
-  /** Xids of forwarded writes whose connection has closed, by session, oldest first. */
-  readonly #abandoned = new Map<bigint, number[]>()
   /** Sessions whose clients have sent something since the leader's last ping. */
   #touched = new Map<bigint, number>()
 
@@ -66,38 +72,23 @@ export class Forwarding extends Serving {
 
   #answer({ header, txn }: Entry, applied: Applied): void {
     if (txn.type === 'createSession') return this.sessionSettled(header.clientId, true, null)
-    this.#senderOf(header)?.requests.committed(header.cxid, header.type, applied, header.zxid)
-    if (header.type !== opCode.closeSession) return
-    this.#abandoned.delete(header.clientId)
-    this.sessionClosed(header)
-  }
-
-  /** Returns the connection that sent the request of a transaction, if it is still open. */
-  #senderOf({ clientId, cxid }: TxnHeader): ClientConnection | undefined {
-    const abandoned = this.#abandoned.size === 0 ? undefined : this.#abandoned.get(clientId)
-    // The leader keeps a session's requests in the order in which they were forwarded, so the requests from a
-    // closed connection are committed before the requests from the session's new connection.
-    if (abandoned === undefined || abandoned[0] !== cxid) return this.connections.get(clientId)
-    abandoned.shift()
-    if (abandoned.length === 0) this.#abandoned.delete(clientId)
-    return undefined
-  }
-
-  override closed(connection: ClientConnection): void {
-    const { sessionId } = connection
-    const xids = connection.requests.unansweredWrites()
-    if (xids.length > 0) this.#abandoned.set(sessionId, [...(this.#abandoned.get(sessionId) ?? []), ...xids])
-    super.closed(connection)
+    // A new connection submits no write while those of an earlier one are pending, so xids cannot be confused.
+    this.connections.get(header.clientId)?.requests.committed(header.cxid, header.type, applied, header.zxid)
+    if (header.type === opCode.closeSession) this.sessionClosed(header)
   }
 
   sync(connection: ClientConnection, operation: PendingOperation): void {
     const { sessionId, identities: authInfo } = connection
     // For a linearizable read, the leader gets a plain sync.
     const isSync = operation.opCode === opCode.sync
-    const body = isSync ? operation.body.slice() : encode(syncRequest, { path: '/' })
+    const body = isSync ? operation.body.slice() : plainSync
     this.#upstream.sync({ sessionId, xid: operation.xid, opCode: opCode.sync, body, authInfo }, () =>
       connection.requests.synced(operation),
     )
+  }
+
+  protected override afterWritesOf(sessionId: bigint, onApplied: () => void): void {
+    this.#upstream.sync({ sessionId, xid: 0, opCode: opCode.sync, body: plainSync, authInfo: [] }, onApplied)
   }
 
   // ---- sessions -------------------------------------------------------------------------------------------
@@ -108,7 +99,12 @@ export class Forwarding extends Serving {
 
   protected override resume(connection: ClientConnection, id: bigint, timeoutMs: number): void {
     this.awaitSession(connection, id, timeoutMs)
-    this.#upstream.revalidate(id, timeoutMs, isAlive => this.sessionSettled(id, isAlive, null))
+    this.#upstream.revalidate(id, timeoutMs, state => {
+      // The verdict says nothing about the writes that the session has sent since it left this connection.
+      if (!this.isAwaiting(connection)) return
+      if (state === 'alive') this.afterWritesOf(id, connection.holdRequests())
+      this.sessionSettled(id, state !== 'ended', null)
+    })
   }
 
   protected override touchGlobal({ sessionId, sessionTimeoutMs }: ClientConnection): void {

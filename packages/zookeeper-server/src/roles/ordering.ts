@@ -22,7 +22,7 @@ import { extendedTypesOf } from '../tree/ephemeral-owner.ts'
 import { type Prepared, Preparer } from '../writes/preparer.ts'
 import type { WriteRequest } from '../writes/write-request.ts'
 import { expiredZnodes } from './container-znodes.ts'
-import type { ForwardedRequest } from './forwarding.ts'
+import type { ForwardedRequest, SessionState } from './forwarding.ts'
 import { type Announce, ownRequest, type RoleCommit, type RoleContext, Serving } from './serving.ts'
 import { expireSessions } from './session-expiry.ts'
 
@@ -45,6 +45,8 @@ export interface Quorum {
   isLoggedByQuorumOf(request: ReconfigRequest, zxid: bigint): Promise<boolean>
   /** Calls `onSynced` when everything proposed so far is committed. */
   afterOutstanding(onSynced: () => void): void
+  /** Calls `onConfirmed` when it is certain that no newer leader existed at the time of the call. */
+  afterConfirmation(onConfirmed: () => void): void
 }
 
 /** The role of a leader or a standalone server. Orders all writes and expires sessions. */
@@ -55,6 +57,8 @@ export class Ordering extends Serving {
   readonly #preparer: Preparer
   /** The requests that wait to be ordered. It is empty unless preparing them takes more than one turn. */
   readonly #requests: SerialWork
+  /** The sessions that may have a write in `#requests`. */
+  readonly #queuedSessions = new Set<bigint>()
   /** Transactions that were proposed but not committed, in the order of their zxids. */
   readonly #inFlight = new Fifo<Prepared>()
   /** Transactions that were committed but not applied, in the same order. */
@@ -130,6 +134,12 @@ export class Ordering extends Serving {
   // ---- writes ---------------------------------------------------------------------------------------------
 
   protected override order(request: WriteRequest): void {
+    if (this.#queuedSessions.size > 0 && this.#requests.length === 0) this.#queuedSessions.clear()
+    this.#enqueue(request)
+    if (this.#requests.length > 0) this.#queuedSessions.add(request.sessionId)
+  }
+
+  #enqueue(request: WriteRequest): void {
     if (request.opCode === opCode.closeSession) return this.#requests.addSteps(this.#closeSession(request))
     if (request.opCode === opCode.reconfig) return this.#requests.addSteps(this.#reconfigure(request))
     const isSmall =
@@ -263,6 +273,18 @@ export class Ordering extends Serving {
     this.#requests.add(() => this.#quorum.afterOutstanding(() => commits.add(onSynced)))
   }
 
+  protected override afterWritesOf(_id: bigint, onApplied: () => void): void {
+    this.afterEarlierWrites(onApplied)
+  }
+
+  /** Searches the pending writes, which is cheaper for all other requests than a count for each session. */
+  #hasPendingWrite(id: bigint): boolean {
+    if (this.#requests.length > 0 && this.#queuedSessions.has(id)) return true
+    for (const pending of [this.#inFlight, this.#unapplied])
+      for (const { header } of pending) if (header.clientId === id) return true
+    return false
+  }
+
   #deleteExpired(): void {
     const { database, settings, clock } = this.context
     for (const path of expiredZnodes(database.tree, settings, clock.wallMs())) {
@@ -282,8 +304,11 @@ export class Ordering extends Serving {
 
   protected override resume(connection: ClientConnection, id: bigint, timeoutMs: number): void {
     const session = this.#revalidate(id, timeoutMs, connection)
-    if (session === null) this.refuse(connection, id)
-    else this.grant(connection, id, timeoutMs, session)
+    if (session === null) return this.refuse(connection, id)
+    const release = connection.holdRequests()
+    if (this.#hasPendingWrite(id)) this.afterWritesOf(id, release)
+    else this.#quorum.afterConfirmation(release)
+    this.grant(connection, id, timeoutMs, session)
   }
 
   /** Returns the session `id` and sets its `owner`; null if it has ended. */
@@ -322,8 +347,17 @@ export class Ordering extends Serving {
     if (session !== undefined) this.tracker.touch(session, timeoutMs, this.context.clock.monotonicMs())
   }
 
-  /** Returns whether session `id` is alive. If so, its client is now connected to learner `sid`. */
-  revalidateForLearner(sid: bigint, id: bigint, timeoutMs: number): boolean {
-    return this.#revalidate(id, timeoutMs, sid) !== null
+  /** Reports the state of session `id`. If it is alive, its client is now connected to learner `sid`. */
+  revalidateForLearner(
+    sid: bigint,
+    id: bigint,
+    timeoutMs: number,
+    answer: (state: SessionState) => void,
+  ): void {
+    const isAlive = this.#revalidate(id, timeoutMs, sid) !== null
+    this.#quorum.afterConfirmation(() => {
+      if (isAlive) answer(this.#hasPendingWrite(id) ? 'alive' : 'settled')
+      else answer('ended')
+    })
   }
 }

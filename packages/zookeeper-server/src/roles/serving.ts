@@ -1,3 +1,20 @@
+/**
+ * Opens and resumes sessions, for all roles that accept writes.
+ *
+ * ZooKeeper promises FIFO order for a session, not only for a connection. A client that loses its connection
+ * during a write reconnects and reads, to learn whether the write took effect. Curator's lock does so, and
+ * deadlocks behind its own znode if that read overtakes the write.
+ *
+ * A session is resumed without waiting for any disk, but its requests are held while a write may be pending:
+ *
+ *     the earlier write is          what happens
+ *     not ordered yet, elsewhere    the leader refuses it with SESSIONMOVED
+ *     submitted by this server      the requests wait for a sync that began when its connection closed
+ *     proposed by the leader        the leader knows that, and the requests wait for a sync
+ *     proposed by a newer leader    the requests wait for a quorum's confirmation, which a deposed leader lacks
+ *
+ * Invariant: a write of an earlier connection is visible to the session's next read, or never takes effect.
+ */
 import { Span } from '@vivarium/bytes'
 import type { Clock, Log, Timer } from '@vivarium/platform'
 import {
@@ -59,6 +76,8 @@ export abstract class Serving implements Role {
   protected readonly connections = new Map<bigint, ClientConnection>()
   /** Clients whose session is being created or checked. */
   readonly #awaiting = new Map<bigint, { connection: ClientConnection; timeoutMs: number }>()
+  /** Sessions whose closed connection has left writes behind, with the callbacks that wait for these writes. */
+  readonly #interrupted = new Map<bigint, (() => void)[]>()
   protected readonly local: LocalSessions | null
   readonly #ids: SessionIds
   readonly #audited: AuditedWrites | null
@@ -101,11 +120,18 @@ export abstract class Serving implements Role {
       this.log.warn(`Incorrect password from ${connection.remoteText} for session 0x${formatZxid(id)}`)
       return connection.sessionRefused()
     }
-    this.connections.get(id)?.close()
+    this.disconnect(id)
     connection.sessionId = id
+    this.#interrupted.get(id)?.push(connection.holdRequests())
     const local = this.local?.resume(id, timeoutMs) ?? null
     if (local === null) this.resume(connection, id, timeoutMs)
     else this.grant(connection, id, timeoutMs, local)
+  }
+
+  /** Closes the session's connection to this server, because its client has moved on. */
+  disconnect(id: bigint): void {
+    this.connections.get(id)?.close()
+    this.#awaiting.get(id)?.connection.close()
   }
 
   #createSession(connection: ClientConnection, timeoutMs: number): void {
@@ -130,6 +156,10 @@ export abstract class Serving implements Role {
   protected awaitSession(connection: ClientConnection, id: bigint, timeoutMs: number): void {
     connection.sessionId = id
     this.#awaiting.set(id, { connection, timeoutMs })
+  }
+
+  protected isAwaiting(connection: ClientConnection): boolean {
+    return this.#awaiting.get(connection.sessionId)?.connection === connection
   }
 
   /** Call when the session for which a client waits was created, or when it is known whether it is alive. */
@@ -168,7 +198,17 @@ export abstract class Serving implements Role {
   closed(connection: ClientConnection): void {
     const id = connection.sessionId
     if (this.connections.get(id) === connection) this.connections.delete(id)
-    if (this.#awaiting.get(id)?.connection === connection) this.#awaiting.delete(id)
+    if (this.isAwaiting(connection)) this.#awaiting.delete(id)
+    if (connection.requests.unansweredWrites().length > 0) this.#trackInterrupted(id)
+  }
+
+  #trackInterrupted(id: bigint): void {
+    const waiting: (() => void)[] = []
+    this.#interrupted.set(id, waiting)
+    this.afterWritesOf(id, () => {
+      if (this.#interrupted.get(id) === waiting) this.#interrupted.delete(id)
+      for (const release of waiting) release()
+    })
   }
 
   /**
@@ -182,6 +222,16 @@ export abstract class Serving implements Role {
   // ---- requests -------------------------------------------------------------------------------------------
 
   submit(connection: ClientConnection, operation: PendingOperation): void {
+    if (connection.hasSession) return this.#submit(connection, operation)
+    // The request throttle has kept this write beyond the end of its connection.
+    const id = connection.sessionId
+    if (this.connections.has(id) || this.#awaiting.has(id))
+      return void this.context.stats.staleRequestsDropped++
+    this.#submit(connection, operation)
+    this.#trackInterrupted(id)
+  }
+
+  #submit(connection: ClientConnection, operation: PendingOperation): void {
     if (this.#checksEagerly && this.#isForbidden(connection, operation)) {
       this.#audited?.refused(operation)
       return connection.requests.settled(operation, errorCode.NOAUTH)
@@ -218,6 +268,8 @@ export abstract class Serving implements Role {
   }
 
   abstract sync(connection: ClientConnection, operation: PendingOperation): void
+  /** Calls `onApplied` when this server has applied all writes of the session that the leader has by then. */
+  protected abstract afterWritesOf(id: bigint, onApplied: () => void): void
   /** Orders a write, or forwards it to the leader. */
   protected abstract order(request: WriteRequest): void
   /** Begins a global session. Returns it if this server expires it. */

@@ -37,6 +37,10 @@ export class StandaloneQuorum implements Quorum, LogListener {
     else this.#syncs.push({ zxid: this.#lastProposed, onSynced })
   }
 
+  afterConfirmation(onConfirmed: () => void): void {
+    onConfirmed()
+  }
+
   async isLoggedByQuorumOf(): Promise<boolean> {
     return false
   }

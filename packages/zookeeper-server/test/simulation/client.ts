@@ -11,6 +11,8 @@ export class SimulatedClient {
   readonly operations: Operation[] = []
   /** Paths of acknowledged creates. */
   readonly created: string[] = []
+  /** Paths of unanswered creates that the session did not see after it had reconnected. */
+  readonly missed: string[] = []
   /**
    * Violated guarantees: a change that was read before its watch event, or a write that replaced another
    * client's.
@@ -74,7 +76,7 @@ export class SimulatedClient {
     }
     const value = `${this.#name}-${this.#writes++}`
     try {
-      switch (chance.below(8)) {
+      switch (chance.below(9)) {
         case 0:
         case 1: {
           const { mzxid, version } = await zookeeper.setData(path, value)
@@ -129,6 +131,9 @@ export class SimulatedClient {
           if (!isTold) watched.set(path, stat.mzxid)
           break
         }
+        case 7:
+          await this.#createAndReconnect(zookeeper, `/made/${value}`)
+          break
         default:
           this.created.push(
             (await zookeeper.create('/made/n-', value, { mode: 'persistent-sequential' })).path,
@@ -137,6 +142,19 @@ export class SimulatedClient {
     } catch (error) {
       ifRefused(error)
     }
+  }
+
+  /** Looks for its znode after a connection loss, without a sync, as Curator's lock does. */
+  async #createAndReconnect(zookeeper: ZooKeeper, path: string): Promise<void> {
+    const { chance, timeline } = this.#world
+    const creating = zookeeper.create(path).then(() => true, ifRefused)
+    if (chance.happens(0.2)) {
+      await new Promise<void>(resolve => timeline.after(chance.between(0, 3), resolve))
+      zookeeper.leaveServer('the simulation interrupts a write')
+    }
+    const exists = (await creating) || (await zookeeper.exists(path)) !== null
+    if (exists) this.created.push(path)
+    else this.missed.push(path)
   }
 
   async #look(zookeeper: ZooKeeper, path: string): Promise<Sight> {

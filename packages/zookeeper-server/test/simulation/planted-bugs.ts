@@ -2,6 +2,7 @@ import { Election, Leader, Learner } from '@vivarium/zab'
 import { opCode } from '@vivarium/zookeeper-protocol'
 import { ServerWatch } from '../../../zookeeper-client/src/server-watch.ts'
 import { Clients } from '../../src/clients/clients.ts'
+import { ClientConnection } from '../../src/clients/connection.ts'
 import { Membership } from '../../src/members/membership.ts'
 import { EpochFiles } from '../../src/quorum/epoch-files.ts'
 import { FailureDetector } from '../../src/quorum/failover/failure-detector.ts'
@@ -149,6 +150,8 @@ export const plantedBugs: Record<string, () => void> = {
           if (zxid % 4n !== 0n) dataChanged.call(this, path, zxid, node)
         },
     ),
+  'lets a resumed session read before its earlier writes': () =>
+    replace(ClientConnection.prototype, 'holdRequests', () => () => () => {}),
   'never expires a session': () => replace(SessionTracker.prototype, 'expire', () => () => []),
   'cuts one transaction too many': () =>
     replace(

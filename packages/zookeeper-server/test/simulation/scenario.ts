@@ -326,4 +326,6 @@ function check(members: readonly Member[], clients: readonly SimulatedClient[]):
   )
   for (const { created } of clients)
     for (const path of created) assert.ok(first!.nodes.has(path), `the acknowledged ${path} is lost`)
+  for (const path of clients.flatMap(({ missed }) => missed))
+    assert.ok(!first!.nodes.has(path), `a read has overtaken its session's create of ${path}`)
 }
