@@ -1,13 +1,17 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import type { LogSlice } from '@vivarium/log-storage'
-import type { Connection, DiskFile } from '@vivarium/platform'
+import type { Clock, Connection, DiskFile } from '@vivarium/platform'
+import { UnsentBytes } from '@vivarium/platform/internal/base'
 import { World } from '@vivarium/simulator'
 import { sendWithStored } from '../src/network/stored-records.ts'
 import { BlockPool } from '../src/requests/block-pool.ts'
 import { ResponseMemory } from '../src/requests/response-memory.ts'
 
 const socketBytes = 100_000
+
+const memoryOn = (clock: Clock) =>
+  new ResponseMemory(new BlockPool(2 ** 24), new UnsentBytes(clock, 2 ** 24), {} as Connection)
 
 /** Sends a megabyte over a socket that takes `socketBytes` at a time, and has room again after `drainMs`. */
 async function send(drainMs: number): Promise<{ fromFile: number; releasedMs: number }> {
@@ -37,7 +41,7 @@ async function send(drainMs: number): Promise<{ fromFile: number; releasedMs: nu
   const release = () => {
     outcome.releasedMs = world.nowMs
   }
-  const memory = new ResponseMemory(new BlockPool(2 ** 24))
+  const memory = memoryOn(clock)
   const records = memory.reserve({ file, position: 0, length: content.length, release } as LogSlice)
   const [head, tail] = [Buffer.from('head'), Buffer.from('tail')]
   const connection = { write, writeNow: write, sendFileInBackground: sendFile } as unknown as Connection
@@ -60,7 +64,7 @@ test('a client that reads slowly gets the rest from memory, and keeps no file op
 function sendFromMemory(t: TestContext, fileBytes: number) {
   const { clock } = new World(1).machine('10.0.0.1').start()
   const file = { read: async () => fileBytes } as unknown as DiskFile
-  const memory = new ResponseMemory(new BlockPool(2 ** 24))
+  const memory = memoryOn(clock)
   const records = memory.reserve({ file, position: 0, length: 10, release: () => {} } as LogSlice)
   const parts = memory.finish()!
   const release = t.mock.method(parts, 'release')

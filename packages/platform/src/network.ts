@@ -120,6 +120,17 @@ export interface Connection {
    */
   readonly unwrittenBytes?: number
   /**
+   * The bytes that the kernel has accepted, and the peer has not acknowledged; undefined if the system cannot
+   * tell. Reading it costs a system call.
+   * @internal
+   */
+  readonly unacknowledgedBytes?: number | undefined
+  /**
+   * Whether the connection uses TLS, and so keeps its own copy of all unsent bytes.
+   * @internal
+   */
+  readonly isEncrypted?: boolean
+  /**
    * Stops reading until `resume`, so that TCP applies backpressure to the peer. Writing stays possible, even
    * if the peer has half-closed.
    */

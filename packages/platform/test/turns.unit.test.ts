@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FairShares, SerialWork, Share, type Steps, UnsentBytes } from '../src/base/index.ts'
-import type { Clock } from '../src/index.ts'
+import type { Clock, Connection } from '../src/index.ts'
 
 /** An event loop whose turns the test runs, and whose time passes only when the test says so. */
 class Loop implements Clock {
@@ -136,47 +136,121 @@ test('serial work runs at once while it is short, and keeps its order over sever
   assert.deepEqual(done, ['before', 'long', 'after'])
 })
 
-function socketsOf(unsent: UnsentBytes, names: readonly string[]) {
+const maxBytes = 1_000_000
+
+/** A server's bound, and its clients. These read only what the test lets them read. */
+function serverWithBound() {
+  const loop = new Loop()
+  const unsent = new UnsentBytes(loop, maxBytes)
   const evicted: string[] = []
-  const sockets = names.map(name => {
+  const connect = (name: string, isEncrypted = false) => {
+    const sender = { readTimeoutMs: 30_000, evict: () => evicted.push(name) }
     const socket = {
+      isEncrypted,
       pendingBytes: 0,
-      write(count: number) {
+      unacknowledgedBytes: 100_000,
+      isWoken: false,
+      write({ length }: Uint8Array) {
+        socket.pendingBytes += length
+      },
+      reply(count: number, forcedBytes = 0) {
         socket.pendingBytes += count
-        unsent.wrote(socket, count, { evict: () => evicted.push(name) })
+        unsent.wrote(socket, count, sender, forcedBytes)
+        return socket
+      },
+      share: (body: Buffer) => unsent.writeShared(socket as unknown as Connection, [body], sender),
+      wait() {
+        unsent.whenRoom(socket, () => {
+          socket.isWoken = true
+        })
+        return socket
       },
     }
     return socket
-  })
-  return { sockets, evicted }
+  }
+  const pass = (seconds: number, eachSecond = () => {}) => {
+    for (let second = 0; second < seconds; second++) {
+      eachSecond()
+      loop.nowMs += 1_000
+      loop.turn()
+    }
+  }
+  return { unsent, evicted, connect, pass }
 }
 
-test('at the shared bound, the client that has read nothing for longest is closed, and a slow reader stays', () => {
-  const loop = new Loop()
-  const unsent = new UnsentBytes(loop, 1_000)
-  const { sockets, evicted } = socketsOf(unsent, ['slow', 'stalled first', 'stalled later'])
-  for (const socket of sockets) {
-    socket.write(400)
-    loop.nowMs += 10
-  }
-  assert.equal(unsent.isFull, true)
-  let hasRoom = false
-  unsent.whenRoom(() => {
-    hasRoom = true
-  })
-  for (let second = 0; second < 5; second++) {
-    sockets[0]!.pendingBytes--
-    loop.nowMs += 1_000
-    loop.turn()
-  }
-  assert.deepEqual([evicted, hasRoom], [['stalled first'], true])
+test('clients that read nothing stay while nobody waits, and are closed together when somebody does', () => {
+  const { unsent, evicted, connect, pass } = serverWithBound()
+  for (const name of ['first', 'second']) connect(name).reply(500_000)
+  const slow = connect('slow').reply(50_000)
+  pass(60, () => slow.pendingBytes--)
+  const waiting = connect('waiting')
+  assert.deepEqual([evicted, unsent.hasRoomFor(waiting)], [[], false])
+  waiting.wait()
+  pass(1)
+  assert.deepEqual([evicted, waiting.isWoken], [['first', 'second'], true])
 })
 
-test('bytes far beyond the shared bound close a connection immediately', () => {
-  const unsent = new UnsentBytes(new Loop(), 1_000)
-  const { sockets, evicted } = socketsOf(unsent, ['flooded'])
-  sockets[0]!.write(1_400)
+test('clients that read nothing make others wait for only a few seconds', () => {
+  const { evicted, connect, pass } = serverWithBound()
+  connect('deaf').reply(maxBytes)
+  const waiting = connect('waiting').wait()
+  pass(4)
   assert.deepEqual(evicted, [])
-  sockets[0]!.write(100)
+  pass(1)
+  assert.deepEqual([evicted, waiting.isWoken], [['deaf'], true])
+})
+
+test('on a link that serves only some connections at a time, a client stays until its own timeout', () => {
+  const { evicted, connect, pass } = serverWithBound()
+  connect('unlucky').reply(900_000)
+  const lucky = connect('lucky').reply(200_000)
+  connect('waiting').wait()
+  pass(29, () => lucky.pendingBytes--)
+  assert.deepEqual(evicted, [])
+  pass(1)
+  assert.deepEqual(evicted, ['unlucky'])
+})
+
+test('a client counts as reading while its acknowledgements reach the kernel', () => {
+  const { evicted, connect, pass } = serverWithBound()
+  const slow = connect('slow').reply(maxBytes)
+  connect('waiting').wait()
+  pass(60, () => slow.unacknowledgedBytes--)
+  assert.deepEqual(evicted, [])
+})
+
+test('half of the bound is reserved for clients that have read everything', () => {
+  const { unsent, connect, pass } = serverWithBound()
+  connect('other').reply(maxBytes / 2)
+  const pipelining = connect('pipelining').reply(1_000)
+  assert.deepEqual([unsent.hasRoomFor(pipelining), unsent.hasRoomFor(connect('idle'))], [false, true])
+  pipelining.wait().pendingBytes = 0
+  pass(1)
+  assert.equal(pipelining.isWoken, true)
+})
+
+test('equal replies count once until the last client has read them, unless TLS copies them', () => {
+  const { unsent, connect, pass } = serverWithBound()
+  const readers = [connect('first'), connect('second'), connect('third')]
+  for (const reader of readers) reader.share(Buffer.alloc(200_000, 1))
+  assert.equal(unsent.bytes, 200_000)
+  connect('different').share(Buffer.alloc(200_000, 2))
+  connect('secure', true).share(Buffer.alloc(200_000, 1))
+  assert.equal(unsent.bytes, 600_000)
+  readers[0]!.pendingBytes = 0
+  unsent.forget(readers[1]!)
+  pass(1)
+  assert.equal(unsent.bytes, 600_000)
+  readers[2]!.pendingBytes = 0
+  pass(1)
+  assert.equal(unsent.bytes, 400_000)
+})
+
+test('far beyond the bound, only a connection with bytes that could not be postponed is closed', () => {
+  const { evicted, connect } = serverWithBound()
+  connect('reader').reply(2 * maxBytes, 100)
+  const flooded = connect('flooded').reply(400_000, 400_000)
+  assert.deepEqual(evicted, [])
+  flooded.reply(100_000, 100_000)
   assert.deepEqual(evicted, ['flooded'])
 })

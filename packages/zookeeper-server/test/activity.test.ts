@@ -73,7 +73,7 @@ test('a read of the report counts as costly, so that one write cannot release th
   await using embedded = await startServer()
   const isCostly = (path: string) => {
     const record = Buffer.from([0, 0, 0, path.length, ...Buffer.from(path), 0])
-    return estimateReplyBytes(embedded.server.tree, opCode.getData, record, 0, record.length) > 1_000
+    return estimateReplyBytes(embedded.server.tree, 1n, opCode.getData, record, 0, record.length) > 1_000
   }
   const paths = ['/zookeeper/activity', '/zookeeper/activity/0x1', '/zookeeper/config', '/absent']
   assert.deepEqual(paths.map(isCostly), [true, true, false, false])

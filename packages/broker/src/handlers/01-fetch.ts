@@ -18,6 +18,9 @@ const firstVersionFromFollowers = 11
 /** From this version on, a follower sends its id together with its broker's epoch (KIP-903). */
 const firstVersionWithEpoch = 15
 
+/** A fetch whose batch has no room waits at least this long, so that its client does not ask in a tight loop. */
+const minRoomWaitMs = 100
+
 /** The replica id of Kafka's replica verification tool. */
 const debuggingConsumer = -2
 
@@ -39,6 +42,7 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   const nowMs = clock.monotonicMs()
   const reader = readerOf(request, context)
   if (reader.replicaId >= 0) broker.replicas.isolation.heardOf(reader.replicaId)
+  if (reader.replicaId >= 0) memory.isForPeer ||= context.client.sees('ClusterAction', 'Cluster')
   const nameOf = (id: string) => broker.metadata.topicName(id) ?? ''
   const verdict = broker.fetchSessions.open(request, reader.usesIds, nameOf, nowMs)
   if (verdict.kind === 'error') {
@@ -68,13 +72,16 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
       : 0
     const readMs = clock.monotonicMs()
     session?.catchUp.responded(catchUpBytes, readMs)
-    const waitMs = expected.maxWaitMs(reader.replicaId, Math.max(request.maxWaitMs, remoteWaitMs), readMs)
+    const lacksRoom = fetched.some(entry => entry.lacksRoom)
+    const wantedMs = Math.max(request.maxWaitMs, remoteWaitMs, lacksRoom ? minRoomWaitMs : 0)
+    const waitMs = expected.maxWaitMs(reader.replicaId, wantedMs, readMs)
     const leftMs = nowMs + waitMs - readMs
     const isOver = leftMs <= 0 || waitMs <= completedWaitMs
-    if (isOver || !mustWait(fetched, minBytes, session)) break
+    if (isOver || !mustWait(fetched, lacksRoom ? 1 : minBytes, session)) break
     // Release the memory for others during the wait, because everything is read again afterwards.
     memory.finish()?.release()
-    const hasMoved = await somethingMoved(fetched, session, { clock, leftMs, onExpected })
+    const room = lacksRoom ? memory : null
+    const hasMoved = await somethingMoved(fetched, session, { clock, leftMs, onExpected, room })
     if (!hasMoved) completedWaitMs = waitMs
     context.waitedMs += clock.monotonicMs() - readMs
     for (const entry of fetched) entry.recheck()
@@ -148,7 +155,7 @@ async function readAll(
     // fetch.
     const isLeftOut = isCatchingUp && session !== null && catchUpBytes >= session.catchUp.bytes
     // The first batch of the response is sent even if it exceeds the size limits. Otherwise the reader could
-    // never get past that batch (KIP-74).
+    // never get past that batch (KIP-74). It waits only while clients have too many unread bytes.
     const reading = entry.read(isLeftOut ? 0 : leftBytes, leftBytes === budgetBytes, memory)
     if (reading !== undefined) await reading
     leftBytes -= entry.sizeBytes
@@ -179,6 +186,8 @@ interface Waiting {
    * additional partitions from this broker. Returns a function that removes the listener.
    */
   onExpected: (listener: () => void) => () => void
+  /** The memory for which a batch is waiting, if there is such a batch. */
+  room: ResponseMemory | null
 }
 
 /**
@@ -188,7 +197,7 @@ interface Waiting {
 function somethingMoved(
   fetched: readonly FetchedPartition[],
   session: FetchSession | null,
-  { clock, leftMs, onExpected }: Waiting,
+  { clock, leftMs, onExpected, room }: Waiting,
 ): Promise<boolean> {
   return new Promise(resolve => {
     const ends: (() => void)[] = []
@@ -200,6 +209,7 @@ function somethingMoved(
     const settle = () => finish(true)
     const timer = clock.after(leftMs, () => finish(false))
     ends.push(onExpected(settle))
+    if (room !== null) ends.push(room.whenRoom(settle))
     if (session !== null) {
       ends.push(session.onWake(settle))
       // A partition may have changed while the others were read.

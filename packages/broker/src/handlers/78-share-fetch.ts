@@ -101,6 +101,11 @@ async function fetchAll(
     const open: SharePartition[] = []
     let leftBytes = Math.min(request.maxBytes, settings.values['fetch.max.bytes'], memory.fairBytes)
     let leftRecords = request.maxRecords
+    let lacksRoom = false
+    const mayExceed = (sizeBytes: number) => {
+      lacksRoom ||= !memory.hasRoomFor(sizeBytes)
+      return !lacksRoom
+    }
     for (const id of [...session.partitions.values()]) {
       const topic = metadata.topicName(id.topicId)
       const isRefused = topic !== null && !client.may('Read', 'Topic', topic)
@@ -118,6 +123,7 @@ async function fetchAll(
         minBytes: leftMs > 0 ? request.minBytes : 0,
         maxBytes: leftBytes,
         allocate: sizeBytes => memory.allocate(sizeBytes),
+        mayExceed,
       })
       if (delivered === null) continue
       fetched.push({ id, errorCode: errorCode.NONE, delivered })
@@ -139,12 +145,16 @@ async function fetchAll(
     }
     if (fetched.length > 0 || leftMs <= 0) return fetched
     memory.finish()?.release()
-    await oneHasRecords(open, clock, leftMs)
+    await oneHasRecords(lacksRoom ? [{ wait: wake => memory.whenRoom(wake) }] : open, clock, leftMs)
   }
 }
 
 /** Resolves when there may be records for this member, or after `leftMs`. */
-function oneHasRecords(partitions: readonly SharePartition[], clock: Clock, leftMs: number): Promise<void> {
+function oneHasRecords(
+  partitions: readonly Pick<SharePartition, 'wait'>[],
+  clock: Clock,
+  leftMs: number,
+): Promise<void> {
   return new Promise(resolve => {
     const ends: (() => void)[] = []
     let isSettled = false

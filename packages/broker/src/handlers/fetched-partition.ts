@@ -50,6 +50,8 @@ export class FetchedPartition {
   #sizeBytes = 0
   /** Why readable records were left out of the response; null if none were. */
   #stoppedBy: 'partition limit' | 'response limit' | 'segment' | null = null
+  /** Whether the next batch was left out because clients have too many unread bytes. */
+  lacksRoom = false
   /** Offset after the records. */
   #endOffset = 0
   /** Null unless the consumer uses `read_committed`. */
@@ -266,6 +268,7 @@ export class FetchedPartition {
     this.#records = []
     this.#sizeBytes = 0
     this.#stoppedBy = null
+    this.lacksRoom = false
     this.#remoteAborted = null
     this.#seenEnd = this.#end
     const { partition, from } = this
@@ -313,6 +316,8 @@ export class FetchedPartition {
       this.#stoppedBy = 'response limit'
       return slice.release()
     }
+    this.lacksRoom = slice.length > maxBytes && !memory.hasRoomFor(slice.length)
+    if (this.lacksRoom) return slice.release()
     this.#endOffset = slice.endOffset
     // With sendfile, the socket refers to the file's pages until the reader has received the records. Records
     // above the high watermark may still be truncated, so they must be copied instead.
@@ -338,6 +343,8 @@ export class FetchedPartition {
     })
     const records = this.#remote.take()
     if (records === null || (records.bytes.length > maxBytes && !mayExceed)) return
+    this.lacksRoom = records.bytes.length > maxBytes && !memory.hasRoomFor(records.bytes.length)
+    if (this.lacksRoom) return
     const copy = memory.allocate(records.bytes.length)
     records.bytes.copy(copy)
     this.#records = [copy]

@@ -20,9 +20,10 @@ import type { Block, BlockPool } from '../requests/block-pool.ts'
 import type { Handler, PipelinedHandler } from '../requests/handler.ts'
 import { BrokerIsolatedError } from '../requests/isolated-handlers.ts'
 import { CloseConnection } from '../requests/late-requests.ts'
+import { isBetweenBrokers } from '../requests/permissions.ts'
 import { guaranteedBytes, ResponseMemory, type ResponseParts } from '../requests/response-memory.ts'
 import { type Capabilities, versionsToTell } from '../requests/versions.ts'
-import { isUrgent, type Workload, workloadOf } from '../requests/workload.ts'
+import { isUrgent, repeatableKeys, type Workload, workloadOf } from '../requests/workload.ts'
 import type { Client } from '../security/client.ts'
 import { DueResponse, type ServedRequest } from './due-response.ts'
 import { mayPrecedeHang } from './hung-producers.ts'
@@ -33,6 +34,12 @@ const maxQueuedBytes = 1024 * 1024
 
 /** Size of responses that the client has not read yet, above which no more of its requests are served. */
 const maxUnsentBytes = 1024 * 1024
+
+/** The default `request.timeout.ms` of Kafka's clients. A broker is not told the real value. */
+const clientTimeoutMs = 30_000
+
+/** The length and the correlation id, which differ between responses with equal bodies. */
+const headBytes = 8
 
 /** Limit of in-flight requests. Kafka's producers send up to five without waiting for responses. */
 const maxDueResponses = 100
@@ -69,6 +76,8 @@ export class RequestConnection {
   readonly #share = new Share(() => this.#turnCame())
   /** Continues the response that waits for the connection's share. */
   #onTurn: (() => void) | null = null
+  /** Serves the request again whose response had no room. */
+  #repeat: (() => void) | null = null
   readonly #queue = new Fifo<Frame>()
   #queuedBytes = 0
   readonly #due = new Fifo<DueResponse>()
@@ -88,6 +97,7 @@ export class RequestConnection {
   lastActiveMs: number
   /** Whether the last request is the one after which librdkafka can hang (`hung-producers.ts`). */
   mayHang = false
+  readonly readTimeoutMs: number = clientTimeoutMs
 
   constructor(
     connection: Connection,
@@ -104,8 +114,8 @@ export class RequestConnection {
     this.#broker = broker
     this.#handlers = options.handlers
     this.#memory = options.memory
-    this.#responseMemory = new ResponseMemory(options.responseMemory)
     this.#workload = workloadOf(broker)
+    this.#responseMemory = new ResponseMemory(options.responseMemory, this.#workload.unsent, connection)
     this.#client = options.client
     this.#log = broker.log.named('kafka.network.Processor')
     this.lastActiveMs = broker.clock.monotonicMs()
@@ -149,7 +159,7 @@ export class RequestConnection {
   }
 
   get isIdle(): boolean {
-    return !this.#isServing && this.#due.length === 0
+    return !this.#isServing && this.#repeat === null && this.#due.length === 0
   }
 
   /** Whether an incomplete request occupies memory. */
@@ -172,15 +182,15 @@ export class RequestConnection {
 
   /** If only the budgets are in the way, arranges that the queue is served when they allow it. */
   #canServe(frame: Frame, nowMs: number): boolean {
-    if (this.#mutedUntilMs !== 0 || this.#isServing) return false
+    if (this.#mutedUntilMs !== 0 || this.#isServing || this.#repeat !== null) return false
     const { pendingBytes } = this.#connection
     if (pendingBytes > maxUnsentBytes) return false
     if (this.#due.length >= (isProduce(frame) ? maxDueResponses : 1)) return false
-    const { shares, unsent } = this.#workload
-    if (pendingBytes > guaranteedBytes && unsent.isFull) {
-      unsent.whenRoom(this.#awaitTurn)
+    if (!this.#responseMemory.hasRoomFor(pendingBytes)) {
+      this.#responseMemory.whenRoom(this.#awaitTurn)
       return false
     }
+    const { shares } = this.#workload
     if (shares.hasTime(this.#share, nowMs) || this.#hasPriority(apiKeyOf(frame))) return true
     this.#awaitTurn()
     return false
@@ -195,8 +205,17 @@ export class RequestConnection {
   #turnCame(): void {
     const onTurn = this.#onTurn
     this.#onTurn = null
-    if (onTurn === null) this.#serveQueued()
-    else onTurn()
+    if (onTurn !== null) return onTurn()
+    if (this.#repeat !== null) this.#repeatIfRoom(this.#repeat)
+    this.#serveQueued()
+  }
+
+  #repeatIfRoom(repeat: () => void): void {
+    if (this.#isClosed) return
+    if (!this.#workload.unsent.hasRoomFor(this.#connection))
+      return void this.#responseMemory.whenRoom(this.#awaitTurn)
+    this.#repeat = null
+    repeat()
   }
 
   readonly #reconnect = (): void => {
@@ -276,6 +295,8 @@ export class RequestConnection {
     if (this.#client.login?.isExpired === true && !mayRenewLogin.has(api.key))
       return this.close('its SASL session has expired, and it sent a request instead of re-authenticating')
     this.mayHang = mayPrecedeHang(request)
+    if (isBetweenBrokers(handler.permission))
+      this.#responseMemory.isForPeer ||= this.#client.sees('ClusterAction', 'Cluster')
     const context = {
       apiVersion,
       correlationId,
@@ -295,11 +316,20 @@ export class RequestConnection {
       receivedMs,
       servedMs: nowMs,
     }
+    this.#dispatch(handler, request, context, block)
+  }
+
+  #dispatch(
+    handler: Handler | PipelinedHandler,
+    request: DecodedRequest,
+    context: ServedRequest,
+    block: Block,
+  ): void {
     try {
       if ('begin' in handler) this.#begin(handler, request, context, block)
-      else this.#handle(handler, request, context)
+      else this.#handle(handler, request, context, () => this.#dispatch(handler, request, context, block))
     } catch (error) {
-      this.#failed(error as Error, api.name)
+      this.#failed(error as Error, handler.api.name)
     }
   }
 
@@ -309,13 +339,18 @@ export class RequestConnection {
     handler.begin(request.body, context, this.#broker, due)
   }
 
-  #handle(handler: Handler, request: DecodedRequest, context: ServedRequest): void {
+  #handle(handler: Handler, request: DecodedRequest, context: ServedRequest, repeat: () => void): void {
     const result = handler.handle(request.body, context, this.#broker)
-    if (!(result instanceof Promise)) return void this.#answer(handler, context, result)
-    void this.#answerLater(handler, context, result)
+    if (!(result instanceof Promise)) return void this.#answer(handler, context, result, repeat)
+    void this.#answerLater(handler, context, result, repeat)
   }
 
-  async #answerLater(handler: Handler, request: ServedRequest, result: Promise<unknown>): Promise<void> {
+  async #answerLater(
+    handler: Handler,
+    request: ServedRequest,
+    result: Promise<unknown>,
+    repeat: () => void,
+  ): Promise<void> {
     this.#isServing = true
     try {
       const response = await result
@@ -325,7 +360,7 @@ export class RequestConnection {
           this.#awaitTurn()
         })
       }
-      await this.#answer(handler, request, response)
+      await this.#answer(handler, request, response, repeat)
     } catch (error) {
       this.#responseMemory.finish()?.release()
       this.#failed(error as Error, handler.api.name)
@@ -353,7 +388,8 @@ export class RequestConnection {
       const nowMs = this.#broker.clock.monotonicMs()
       for (let due = this.#due.peek(); due?.response !== undefined; due = this.#due.peek()) {
         this.#due.shift()
-        if (!this.#encode(writer, due.handler, due.request, due.response, nowMs)) return
+        if (!this.#encode(writer, due.handler, due.request, due.response)) return
+        countAnswer(due.request, nowMs)
       }
       this.#write(writer, null, nowMs)
       if (this.#queue.length > 0) this.#serveQueued()
@@ -361,15 +397,30 @@ export class RequestConnection {
   }
 
   /** Returns a promise if the records of the response are still in files. */
-  #answer(handler: Handler, request: ServedRequest, response: unknown): Promise<void> | undefined {
+  #answer(
+    handler: Handler,
+    request: ServedRequest,
+    response: unknown,
+    repeat: () => void,
+  ): Promise<void> | undefined {
     const parts = this.#responseMemory.finish()
     const writer = new MessageWriter(512)
     const nowMs = this.#broker.clock.monotonicMs()
-    const isEncoded = this.#encode(writer, handler, request, response, nowMs)
+    const isEncoded = this.#encode(writer, handler, request, response)
+    if (
+      isEncoded &&
+      !this.#responseMemory.hasRoomFor(writer.totalLength) &&
+      repeatableKeys.has(handler.api.key)
+    ) {
+      parts?.release()
+      this.#repeat = repeat
+      return void this.#responseMemory.whenRoom(this.#awaitTurn)
+    }
+    countAnswer(request, nowMs)
     if (isEncoded && !this.#isClosed && parts !== null && parts.stored.size > 0) {
       this.lastActiveMs = nowMs
       const sending = sendWithStored(this.#connection, writer.pieces(), parts, this.#broker.clock)
-      return sending.then(() => this.#wrote(writer))
+      return sending.then(() => this.#wrote(writer, parts))
     }
     if (isEncoded) this.#write(writer, parts, nowMs)
     else parts?.release()
@@ -380,11 +431,9 @@ export class RequestConnection {
   #encode(
     writer: MessageWriter,
     { api }: Handler | PipelinedHandler,
-    { apiVersion, correlationId, times, receivedMs, servedMs, waitedMs }: ServedRequest,
+    { apiVersion, correlationId }: ServedRequest,
     response: unknown,
-    nowMs: number,
   ): boolean {
-    times.answered(apiVersion, servedMs - receivedMs, waitedMs, nowMs - receivedMs, nowMs)
     try {
       if (response !== null) writeResponse(writer, api, apiVersion, correlationId, response as never)
       return true
@@ -398,6 +447,21 @@ export class RequestConnection {
   #write(writer: MessageWriter, parts: ResponseParts | null, nowMs: number): void {
     if (writer.length === 0 || this.#isClosed) return parts?.release()
     this.lastActiveMs = nowMs
+    const { isForPeer } = this.#responseMemory
+    const isLarge = writer.totalLength > guaranteedBytes
+    if (isLarge && parts === null && !isForPeer && this.#workload.unsent.isScarce) this.#writeShared(writer)
+    else this.#writeOwn(writer, parts)
+    this.#endIfDone()
+  }
+
+  #writeShared(writer: MessageWriter): void {
+    const [first, ...others] = writer.pieces()
+    const pieces = [first!.subarray(0, headBytes), first!.subarray(headBytes), ...others]
+    const forcedBytes = this.#responseMemory.hasRoomFor(writer.totalLength) ? 0 : writer.totalLength
+    this.#workload.unsent.writeShared(this.#connection, pieces, this, forcedBytes)
+  }
+
+  #writeOwn(writer: MessageWriter, parts: ResponseParts | null): void {
     const pieces = writer.pieces()
     const last = pieces.pop()!
     // A response that consists of a single piece holds copies of its records, so their buffers can be
@@ -406,18 +470,16 @@ export class RequestConnection {
     if (pieces.length === 0 && (parts === null || last.length <= guaranteedBytes)) {
       parts?.release()
       this.#connection.writeNow(last)
-      this.#wrote(writer)
-      this.#endIfDone()
-      return
+    } else {
+      for (const piece of pieces) this.#connection.write(piece)
+      this.#connection.write(last, parts === null ? undefined : () => parts.release())
     }
-    for (const piece of pieces) this.#connection.write(piece)
-    this.#connection.write(last, parts === null ? undefined : () => parts.release())
-    this.#wrote(writer)
-    this.#endIfDone()
+    this.#wrote(writer, parts)
   }
 
-  #wrote({ totalLength }: MessageWriter): void {
-    this.#workload.unsent.wrote(this.#connection, totalLength, this)
+  #wrote({ totalLength }: MessageWriter, parts: ResponseParts | null): void {
+    parts?.endReservation()
+    if (!this.#responseMemory.isForPeer) this.#workload.unsent.wrote(this.#connection, totalLength, this)
   }
 
   evict(reason: string): void {
@@ -480,6 +542,13 @@ export function versionsForNewerClient(
 ): Buffer[] {
   const apiKeys = versionsToTell(abilities)
   return encodeResponse(apiVersions, 0, correlationId, { errorCode: errorCode.UNSUPPORTED_VERSION, apiKeys })
+}
+
+function countAnswer(
+  { apiVersion, times, receivedMs, servedMs, waitedMs }: ServedRequest,
+  nowMs: number,
+): void {
+  times.answered(apiVersion, servedMs - receivedMs, waitedMs, nowMs - receivedMs, nowMs)
 }
 
 /** Returns −1 if the frame is too short to be a request. */

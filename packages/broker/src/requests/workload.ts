@@ -1,4 +1,26 @@
-import { alterPartition, leaderAndIsr, stopReplica, updateMetadata } from '@vivarium/kafka-protocol'
+import {
+  alterPartition,
+  consumerGroupDescribe,
+  describeAcls,
+  describeClientQuotas,
+  describeConfigs,
+  describeGroups,
+  describeLogDirs,
+  describeProducers,
+  describeShareGroupOffsets,
+  describeTransactions,
+  leaderAndIsr,
+  listConfigResources,
+  listGroups,
+  listOffsets,
+  listPartitionReassignments,
+  listTransactions,
+  metadata,
+  offsetFetch,
+  shareGroupDescribe,
+  stopReplica,
+  updateMetadata,
+} from '@vivarium/kafka-protocol'
 import { peerHeartbeat } from '@vivarium/kafka-protocol/internal'
 import type { Clock } from '@vivarium/platform'
 import { FairShares, SerialWork, type Steps, UnsentBytes } from '@vivarium/platform/internal/base'
@@ -23,7 +45,7 @@ export class Workload {
     this.#largeResponses = new SerialWork(clock)
   }
 
-  /** Builds large responses one after another, each over several turns, and only while there is memory. */
+  /** Builds large responses one after another, each over several turns. */
   buildLarge<T>(steps: Steps<T>): Promise<T> {
     const built = Promise.withResolvers<T>()
     this.#largeResponses.addSteps(this.#build(steps, built))
@@ -31,7 +53,6 @@ export class Workload {
   }
 
   *#build<T>(steps: Steps<T>, { resolve, reject }: PromiseWithResolvers<T>): Steps {
-    while (this.unsent.isFull) yield new Promise(onRoom => this.unsent.whenRoom(onRoom))
     try {
       resolve(yield* steps)
     } catch (error) {
@@ -48,6 +69,32 @@ export function workloadOf(broker: Broker): Workload {
   if (!workloads.has(broker)) workloads.set(broker, new Workload(broker.clock))
   return workloads.get(broker)!
 }
+
+/**
+ * The requests that change nothing, and whose responses can grow with the stored state. The size of a response
+ * is known only after it has been built. If there is no room for it, it is dropped, and built again later.
+ */
+export const repeatableKeys: ReadonlySet<number> = new Set(
+  [
+    metadata,
+    listOffsets,
+    offsetFetch,
+    describeGroups,
+    listGroups,
+    consumerGroupDescribe,
+    shareGroupDescribe,
+    describeShareGroupOffsets,
+    describeAcls,
+    describeConfigs,
+    listConfigResources,
+    describeLogDirs,
+    describeClientQuotas,
+    describeProducers,
+    describeTransactions,
+    listTransactions,
+    listPartitionReassignments,
+  ].map(({ key }) => key),
+)
 
 /** The requests on which failover depends. A follower's Fetch is not one, or catching up could starve clients. */
 const urgentKeys: ReadonlySet<number> = new Set(

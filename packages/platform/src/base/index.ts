@@ -19,7 +19,7 @@ export { fileSystemSpace, formatSize } from './sizes.ts'
 export { FairShares, Share } from './turns/fair-shares.ts'
 export { SerialWork, type Steps } from './turns/serial-work.ts'
 export { type ChargingClock, chargeWork } from './turns/turn-timer.ts'
-export { type Sender, UnsentBytes } from './turns/unsent-bytes.ts'
+export { minSharedBytes, type Sender, UnsentBytes } from './turns/unsent-bytes.ts'
 export {
   type DurationUnit,
   parseDuration,

@@ -16,6 +16,7 @@ import { addAcceptorsOnDemand } from './more-acceptors.ts'
 import { withPreviousAnswers } from './name-lookups.ts'
 import { readInto } from './read-into.ts'
 import { sendFile, sendFileInBackground } from './send-file.ts'
+import { systemCalls } from './system-calls.ts'
 import {
   contextOptions,
   dispatchByProtocol,
@@ -183,6 +184,15 @@ class NodeConnection implements Connection {
   get unwrittenBytes(): number {
     const socket = this.#socket as Socket & { _handle: { writeQueueSize?: number } | null }
     return socket._handle?.writeQueueSize ?? 0
+  }
+
+  get unacknowledgedBytes(): number | undefined {
+    const descriptor = (this.#socket as Socket & { _handle: { fd?: number } | null })._handle?.fd ?? -1
+    return descriptor < 0 ? undefined : systemCalls()?.unacknowledgedBytes(descriptor)
+  }
+
+  get isEncrypted(): boolean {
+    return isSecure(this.#socket)
   }
 
   write(bytes: Uint8Array, onDone?: () => void): boolean {

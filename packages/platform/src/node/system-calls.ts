@@ -15,6 +15,8 @@ interface SystemCalls {
   /** Makes the kernel read twice as far ahead in a file. */
   adviseSequential(file: number): number
   getrusage(who: number, usage: BigInt64Array): number
+  /** Returns the size of a socket's send queue, which shrinks with each acknowledgement of the peer. */
+  unacknowledgedBytes(socket: number): number
   /** Reads a byte with preadv2, and discards it. */
   readByte(file: number, position: number, flags: number): number
   /** The error of the last call. */
@@ -24,6 +26,7 @@ interface SystemCalls {
 const F_DUPFD_CLOEXEC = 1030
 const FALLOC_FL_KEEP_SIZE = 1
 const POSIX_FADV_SEQUENTIAL = 2
+const SIOCOUTQ = 0x5411
 
 const preadv2Numbers: Readonly<Record<string, number>> = { x64: 327, arm64: 286 }
 
@@ -53,7 +56,10 @@ function loadCalls(): SystemCalls | null {
   const fcntl = program.func('int fcntl(int descriptor, int command, int argument)')
   const fallocate = program.func('int fallocate(int file, int mode, int64_t position, int64_t length)')
   const fadvise = program.func('int posix_fadvise(int file, int64_t position, int64_t length, int advice)')
+  const ioctl = program.func('int ioctl(int descriptor, unsigned long request, int *result)')
+  const result = new Int32Array(1)
   return {
+    unacknowledgedBytes: socket => (ioctl(socket, SIOCOUTQ, result) === 0 ? result[0]! : -1),
     adviseSequential: file => fadvise(file, 0, 0, POSIX_FADV_SEQUENTIAL),
     reserve: (file, position, length) => fallocate(file, FALLOC_FL_KEEP_SIZE, position, length),
     readByte: (file, position, flags) =>

@@ -13,6 +13,7 @@ import { FairShares, reportIfBug, SerialWork, UnsentBytes } from '@vivarium/plat
 import type { ConnectRequest } from '@vivarium/zookeeper-protocol'
 import type { ClientLogins } from '../access/client-logins.ts'
 import { Activity } from '../activity/activity.ts'
+import { budgets } from '../budgets.ts'
 import { listenWithRetries } from '../listen-with-retries.ts'
 import { cannotBind } from '../port-error.ts'
 import type { ServerSettings } from '../settings.ts'
@@ -30,9 +31,6 @@ import { ReplyWriters } from './reply-stream.ts'
 import { RequestThrottle } from './request-throttle.ts'
 import type { PendingOperation } from './requests.ts'
 import { isSync } from './sync.ts'
-
-/** The bound for the replies and events that all clients together have not read yet. */
-const maxUnsentBytes = 64 * 1024 * 1024
 
 /** The client side of a server: its ports, the open connections with their limits, and the server's role. */
 export class Clients implements ConnectionHost {
@@ -56,6 +54,7 @@ export class Clients implements ConnectionHost {
   /** @internal */
   readonly failover: ClientFailover
   outstanding = 0
+  queuedReplyBytes = 0
   readonly #world: ServerWorld
   readonly #settings: ServerSettings
   readonly #onFailure: (error: Error) => void
@@ -88,7 +87,7 @@ export class Clients implements ConnectionHost {
     this.whenTreeIsWhole = listener => database.whenTreeIsWhole(listener)
     this.activity = new Activity(database, world.clock, this)
     this.shares = new FairShares(world.clock)
-    this.unsent = new UnsentBytes(world.clock, maxUnsentBytes)
+    this.unsent = new UnsentBytes(world.clock, budgets.allUnsentBytes)
     this.#cleanUp = new SerialWork(world.clock)
     this.stats = stats
     this.clock = world.clock

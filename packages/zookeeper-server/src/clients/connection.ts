@@ -459,6 +459,10 @@ export class ClientConnection implements Requester {
     this.#closed()
   }
 
+  get readTimeoutMs(): number {
+    return this.sessionTimeoutMs
+  }
+
   evict(reason: string): void {
     this.#host.log.warn(
       `Closing ${this.remoteText} of session 0x${formatZxid(this.sessionId)}: ${reason}. Its session stays valid`,

@@ -10,7 +10,7 @@
  *     session    an earlier connection may have a pending write    the release of each `hold`
  *     tree       it may concern a large session that is ending     the end of that transaction
  *     reader     the client has not read its earlier replies       the socket's drain
- *     memory     all clients together have too many unread bytes   room below the shared bound
+ *     memory     all clients together have too many unread bytes   room in `UnsentBytes`
  *     writes     too many or too costly requests are in flight     the replies to its writes
  *     turn       the connection has had its share of this turn     a later turn
  *
@@ -21,6 +21,7 @@
 import { type Connection, Fifo } from '@vivarium/platform'
 import { type FairShares, Share, type UnsentBytes } from '@vivarium/platform/internal/base'
 import { opCode } from '@vivarium/zookeeper-protocol'
+import { budgets } from '../budgets.ts'
 import type { ServerStats } from '../stats.ts'
 import type { DataTree } from '../tree/data-tree.ts'
 import { avoidsPartialTxn, isAlwaysCheap } from './read-costs.ts'
@@ -43,8 +44,6 @@ type Obstacle = 'login' | 'session' | 'tree' | 'reader' | 'memory' | 'writes' | 
 
 /** The server handles no request of a client that has this many bytes of unread replies. */
 const maxUnsentBytes = 1024 * 1024
-/** A client may have this many bytes of unread replies even while the shared bound is reached. */
-const smallReplyBytes = 128 * 1024
 /** One network chunk can hold thousands of writes, and the writes of other clients would wait behind them. */
 const maxThrottledRequests = 250
 /** The checks would add a twentieth to a pipelined read, so a run of reads with small replies shares them. */
@@ -99,15 +98,20 @@ export class Intake {
     this.#replies = replies
   }
 
+  /** Whether the backlog waits until this client, or others, have read their replies. */
+  get #awaitsReading(): boolean {
+    return this.#obstacle === 'reader' || this.#obstacle === 'memory'
+  }
+
   /** Whether the server must stop reading from the socket. */
   get mustPause(): boolean {
     if (this.#obstacle === null) return false
-    return this.#obstacle !== 'reader' || this.#backlogBytes >= maxBacklogBytes
+    return !this.#awaitsReading || this.#backlogBytes >= maxBacklogBytes
   }
 
   /** Whether the client is waiting for this server, or has read some of its replies within `periodMs`. */
   isAlive(periodMs: number): boolean {
-    return this.#obstacle !== 'reader' || this.#host.unsent.stalledMs(this.#client.socket) <= periodMs
+    return !this.#awaitsReading || this.#host.unsent.stalledMs(this.#client.socket) <= periodMs
   }
 
   /** Whether the request may be handled immediately. Otherwise, pass it to `postpone`. */
@@ -119,9 +123,10 @@ export class Intake {
       return true
     this.#obstacle = this.#obstacleTo(code, bytes, start, end)
     const isAnsweredNow = isPlainRead && this.#obstacle === null && this.#client.requests.waitingCount === 0
-    this.#freeReads = isAnsweredNow && !this.#host.tree.isPartial ? maxFreeReads : 0
+    const isCalm = !this.#host.tree.isPartial && !this.#host.unsent.isScarce
+    this.#freeReads = isAnsweredNow && isCalm ? maxFreeReads : 0
     if (this.#obstacle === null) return true
-    this.#isCostly = this.#client.requests.replyBytesOf(bytes, start, end) > smallReplyBytes
+    this.#isCostly = this.#client.requests.replyBytesOf(bytes, start, end) > budgets.smallReplyBytes
     this.#awaitEnd(this.#obstacle)
     return false
   }
@@ -179,11 +184,11 @@ export class Intake {
     // Asking the socket is slow, and its answer does not change while replies are collected.
     if (bufferedBytes === 0 && socket.pendingBytes >= maxUnsentBytes) return 'reader'
     if (bufferedBytes >= maxUnsentBytes) return 'turn'
-    if (
-      unsent.isFull &&
-      socket.pendingBytes + bufferedBytes + requests.replyBytesOf(bytes, start, end) > smallReplyBytes
-    )
-      return 'memory'
+    if (!unsent.hasRoomFor(socket)) {
+      const replyBytes = requests.replyBytesOf(bytes, start, end)
+      if (socket.pendingBytes + replyBytes > budgets.smallReplyBytes) return 'memory'
+      if (bufferedBytes + replyBytes > budgets.smallReplyBytes) return 'turn'
+    }
     if (requests.waitingCount >= maxThrottledRequests && this.#client.isThrottled) return 'writes'
     if (!requests.mayQueue(bytes, start, end)) return 'writes'
     // The size of a reply is known only afterwards, so a large one makes the next request look at the clock.
@@ -194,7 +199,7 @@ export class Intake {
   #awaitEnd(obstacle: Obstacle): void {
     if (obstacle === 'turn') this.#queueUp()
     else if (obstacle === 'tree') this.#host.whenTreeIsWhole(this.#queueUp)
-    else if (obstacle === 'memory') this.#host.unsent.whenRoom(this.#queueUp)
+    else if (obstacle === 'memory') this.#host.unsent.whenRoom(this.#client.socket, this.#queueUp)
   }
 
   readonly #queueUp = (): void => this.#host.shares.wait(this.#share, this.#isCostly)

@@ -1,18 +1,28 @@
-import { opCode } from '@vivarium/zookeeper-protocol'
+import { ByteReader, MalformedBytesError } from '@vivarium/bytes'
+import { extensionOpCode, opCode, readMultiRequest } from '@vivarium/zookeeper-protocol'
 import { reportPath } from '../activity/activity.ts'
 import type { DataTree } from '../tree/data-tree.ts'
+import type { Znode } from '../tree/znodes/znode.ts'
+import { fullPageBytes } from './reads.ts'
 
 /** A reply's header and a stat. */
 const smallReplyBytes = 100
-/** A typical name in a listing, with its length. */
-const childBytes = 32
+/** The length that precedes each name or path in a list. */
+const lengthBytes = 4
+/** The activity report is computed for each reader, and costs about as much as a listing of this size. */
+const reportBytes = 128 * 1024
+/** Counting a descendant costs about as much as this many bytes of a listing. */
+const descendantBytes = 2
+/** Counting stops here, so that an estimate stays cheap. A larger subtree counts as the whole tree. */
+const maxCountedDescendants = 10_000
 
 /**
- * Estimates the size of the reply to a read, whose request record is in `bytes` from `at` to `end`. The size
- * also stands for the read's cost. Returns infinity if only executing the read can tell its cost.
+ * Estimates the size of the reply to a read of session `sessionId`, whose request record is in `bytes` from `at`
+ * to `end`. The size also stands for the read's cost.
  */
 export function estimateReplyBytes(
   tree: DataTree,
+  sessionId: bigint,
   code: number,
   bytes: Buffer,
   at: number,
@@ -22,22 +32,50 @@ export function estimateReplyBytes(
     case opCode.getData: {
       const node = namedNode(tree, bytes, at, end)
       if (node !== undefined) return smallReplyBytes + node.dataLength
-      return mayNameReport(bytes, at, end) ? Number.POSITIVE_INFINITY : smallReplyBytes
+      return mayNameReport(bytes, at, end) ? reportBytes : smallReplyBytes
     }
     case opCode.getChildren:
     case opCode.getChildren2:
-      return smallReplyBytes + childBytes * (namedNode(tree, bytes, at, end)?.childCount ?? 0)
-    case opCode.ping:
-    case opCode.exists:
-    case opCode.getACL:
-    case opCode.addWatch:
-    case opCode.checkWatches:
-    case opCode.removeWatches:
-    case opCode.whoAmI:
-      return smallReplyBytes
+      return listingBytes(tree, namedNode(tree, bytes, at, end))
+    case extensionOpCode.getChildrenPage:
+      return Math.min(fullPageBytes, listingBytes(tree, namedNode(tree, bytes, at, end)))
+    case opCode.multiRead:
+      return multiReadBytes(tree, sessionId, new ByteReader(bytes, at, end))
+    case opCode.getEphemerals: {
+      const paths = tree.ephemeralsOf(sessionId)
+      return smallReplyBytes + paths.size * (lengthBytes + (paths.values().next().value?.length ?? 0))
+    }
+    case opCode.getAllChildrenNumber: {
+      const node = namedNode(tree, bytes, at, end)
+      const count = node === undefined ? 0 : tree.nodes.descendantsOf(node, maxCountedDescendants)
+      return smallReplyBytes + descendantBytes * (count < maxCountedDescendants ? count : tree.nodes.size)
+    }
+    case opCode.setWatches:
+    case opCode.setWatches2:
+      // Each path may come back in an event.
+      return smallReplyBytes + 2 * (end - at)
     default:
-      return Number.POSITIVE_INFINITY
+      return smallReplyBytes
   }
+}
+
+/** Takes the name of the first child as typical. */
+function listingBytes(tree: DataTree, node: Znode | undefined): number {
+  if (node === undefined || node.childCount === 0) return smallReplyBytes
+  const [first] = tree.nodes.childrenOf(node)
+  return smallReplyBytes + node.childCount * (lengthBytes + first!.pathBytes - node.pathBytes + 1)
+}
+
+function multiReadBytes(tree: DataTree, sessionId: bigint, reader: ByteReader): number {
+  let sum = smallReplyBytes
+  try {
+    for (const { type, body } of readMultiRequest(reader))
+      sum += estimateReplyBytes(tree, sessionId, type, body, 0, body.length)
+  } catch (error) {
+    // A malformed request gets only an error code.
+    if (!(error instanceof MalformedBytesError)) throw error
+  }
+  return sum
 }
 
 /** Returns the znode whose path begins the request. A malformed request names none. */

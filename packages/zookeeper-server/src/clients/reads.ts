@@ -47,7 +47,7 @@ export interface ReadContext extends WatchContext {
 export const tooLong: number = errorCode.CONNECTIONLOSS
 
 /** Size at which a page of children ends. */
-const fullPageBytes = 512 * 1024
+export const fullPageBytes: number = 512 * 1024
 /** Number of children of the previous page that are looked up. */
 const maxAfter = 1000
 

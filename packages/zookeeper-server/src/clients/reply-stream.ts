@@ -1,6 +1,12 @@
 import { ByteWriter } from '@vivarium/bytes'
 import type { Connection } from '@vivarium/platform'
-import { type FairShares, type Sender, Share, type UnsentBytes } from '@vivarium/platform/internal/base'
+import {
+  type FairShares,
+  minSharedBytes,
+  type Sender,
+  Share,
+  type UnsentBytes,
+} from '@vivarium/platform/internal/base'
 import { keeperState, replyHeader, specialXid, watcherEvent } from '@vivarium/zookeeper-protocol'
 import type { ServerStats } from '../stats.ts'
 
@@ -8,6 +14,8 @@ import type { ServerStats } from '../stats.ts'
 const keptBytes = 256 * 1024
 const keptWriters = 64
 const maxWaitingEvents = 1000
+/** The length of a frame and the header of a reply, which differ between replies with equal bodies. */
+const headBytes = 20
 
 /**
  * A pool of reply buffers that all connections share. Sharing saves memory, because only a few connections
@@ -60,6 +68,8 @@ export interface ReplyHost {
 export class ReplyStream {
   /** Number of sent frames, for `cons`. */
   sent = 0
+  /** The part of `bufferedBytes` that the server could not postpone. */
+  forcedBytes = 0
   readonly #socket: Connection
   readonly #stats: ServerStats
   readonly #writers: ReplyWriters
@@ -73,6 +83,8 @@ export class ReplyStream {
    * read it.
    */
   #events: Buffer[] = []
+  /** The start and end of each large body in `#out`. They are recorded only while memory is scarce. */
+  #cuts: number[] = []
   #isFlushQueued = false
 
   /** `onLeaving` is called just before the written replies are sent. */
@@ -107,6 +119,8 @@ export class ReplyStream {
     const length = this.out.length - start - 4
     this.out.patchInt32(start, length)
     if (this.#events.length > 0) this.#putEventsBefore(start)
+    if (length >= minSharedBytes + headBytes && this.#host.unsent.isScarce)
+      this.#cuts.push(this.out.length - 4 - length + headBytes, this.out.length)
     this.sent++
     this.#stats.packetsSent++
     this.#stats.lastResponseBytes = length
@@ -130,6 +144,7 @@ export class ReplyStream {
     if (this.#events.length === 0) return
     for (const event of this.#events) {
       this.#stats.watchBytes += event.length
+      this.forcedBytes += event.length
       this.out.bytes(event)
       this.sent++
       this.#stats.packetsSent++
@@ -164,12 +179,24 @@ export class ReplyStream {
     const out = this.#out
     if (out === null) return
     this.#onLeaving()
+    const { forcedBytes } = this
+    this.forcedBytes = 0
+    this.#out = null
+    if (this.#cuts.length > 0) return this.#flushShared(out, forcedBytes)
     // The socket may keep the bytes after this tick, so they are copied if the writer is reused.
     const isReused = out.length <= keptBytes
     const bytes = isReused ? Buffer.from(out.written()) : out.written()
-    this.#out = null
     if (isReused) this.#writers.release(out)
     this.#socket.writeNow(bytes)
-    this.#host.unsent.wrote(this.#socket, bytes.length, this.#sender)
+    this.#host.unsent.wrote(this.#socket, bytes.length, this.#sender, forcedBytes)
+  }
+
+  #flushShared(out: ByteWriter, forcedBytes: number): void {
+    const bytes = out.written()
+    const cuts = [0, ...this.#cuts]
+    this.#cuts = []
+    const pieces = cuts.map((cut, at) => bytes.subarray(cut, cuts[at + 1])).filter(({ length }) => length > 0)
+    this.#host.unsent.writeShared(this.#socket, pieces, this.#sender, forcedBytes)
+    this.#writers.release(out)
   }
 }

@@ -10,21 +10,23 @@
  * - Replies are written in request order. A client that receives an unexpected xid drops its connection.
  * - A queued read runs directly after the preceding write has been applied, and before the next write is
  *   applied. It sees all earlier writes of its connection, and no later write of that connection.
- * - The reads that one commit releases are cheap together. `mayQueue` keeps a costly read out of the queue,
- *   so that the read and all later requests wait for the connection's share of a turn instead.
+ * - The reads that commits release fit into a turn together. A queued read cannot be postponed, because the next
+ *   write is on its way. So each queue has a small allowance for its reads, and all queues share a larger one.
+ *   `mayQueue` keeps a read beyond both out of the queue, and all later requests wait with it.
  * - The host's `finished` is called exactly once for each submitted request, even if the client disconnects.
  *   Otherwise the server's request throttle would leak capacity.
  */
 
 import { ByteReader, MalformedBytesError, Span } from '@vivarium/bytes'
-import { type Clock, Fifo, type Log } from '@vivarium/platform'
-import { chargeWork } from '@vivarium/platform/internal/base'
+import { type Clock, type Connection, Fifo, type Log } from '@vivarium/platform'
+import { chargeWork, type UnsentBytes } from '@vivarium/platform/internal/base'
 import { errorCode, extensionOpCode, type Id, opCode, operationNames } from '@vivarium/zookeeper-protocol'
 import type { Activity } from '../activity/activity.ts'
 import type { Applied, DataTree } from '../tree/data-tree.ts'
 import type { Watcher, Watches } from '../tree/watches.ts'
 import { type WriteRequest, writeOpCodes } from '../writes/write-request.ts'
 import type { Answers } from './answers.ts'
+import { budgets } from '../budgets.ts'
 import type { LargeRequests } from './large-requests.ts'
 import { estimateReplyBytes } from './read-costs.ts'
 import { answerRead, type ReadContext, readOpCodes, tooLong } from './reads.ts'
@@ -45,6 +47,7 @@ export interface PendingOperation extends WriteRequest {
 
 /** The client that sends the requests. */
 export interface Requester extends Watcher {
+  readonly socket: Connection
   readonly sessionId: bigint
   readonly identities: readonly Id[]
   readonly remoteText: string
@@ -73,6 +76,9 @@ export interface RequestHost {
     readonly maxReplyBytes: number
     readonly extensions: boolean
   }
+  readonly unsent: UnsentBytes
+  /** The estimated size of the replies to the queued reads of all connections. */
+  queuedReplyBytes: number
   /** Requests of all connections that wait for their transaction. */
   outstanding: number
   /**
@@ -87,8 +93,6 @@ export interface RequestHost {
 }
 
 export const requestHeaderBytes = 8
-/** The estimated size of the replies to all reads that may wait in one queue. */
-const maxQueuedReplyBytes = 256 * 1024
 /** The CPU time for a byte of a listing, which is the most expensive kind of reply. */
 const replyByteMs = 8e-6
 const noBody = new Span(Buffer.alloc(0))
@@ -132,22 +136,27 @@ export class Requests {
   replyBytesOf(bytes: Buffer, start: number, end: number): number {
     const code = bytes.readInt32BE(start + 4)
     const { tree } = this.#host
+    const { sessionId } = this.#client
     const at = start + requestHeaderBytes
     if (code === extensionOpCode.linearizableRead) {
       const read = readAfterSync(new Span(bytes, at, end))
-      return estimateReplyBytes(tree, read.code, bytes, read.at, end)
+      return estimateReplyBytes(tree, sessionId, read.code, bytes, read.at, end)
     }
     if (!readOpCodes.has(code)) return 0
     // The queued writes may enlarge the znode before it is read.
-    const growthBytes = code === opCode.getData ? this.#largestWriteBytes : 0
-    return Math.max(growthBytes, estimateReplyBytes(tree, code, bytes, at, end))
+    const growthBytes = code === opCode.getData || code === opCode.multiRead ? this.#largestWriteBytes : 0
+    return Math.max(growthBytes, estimateReplyBytes(tree, sessionId, code, bytes, at, end))
   }
 
   /** Whether the request may be passed to `take` now. Otherwise, ask again at `resumeIfPossible`. */
   mayQueue(bytes: Buffer, start: number, end: number): boolean {
     if (this.#queue.length === 0) return true
     this.#nextReplyBytes = this.replyBytesOf(bytes, start, end)
-    return this.#queuedReplyBytes + this.#nextReplyBytes <= maxQueuedReplyBytes
+    const { queuedReplyBytes, unsent } = this.#host
+    if (this.#nextReplyBytes === 0) return true
+    if (this.#queuedReplyBytes + this.#nextReplyBytes <= budgets.queuedReplyBytes) return true
+    const fitsShared = queuedReplyBytes + this.#nextReplyBytes <= budgets.allQueuedReplyBytes
+    return fitsShared && unsent.hasRoomFor(this.#client.socket)
   }
 
   /**
@@ -183,12 +192,17 @@ export class Requests {
     this.#queue.push(operation)
     this.#replyBytes.push(replyBytes)
     this.#queuedReplyBytes += replyBytes
+    this.#host.queuedReplyBytes += replyBytes
   }
 
-  #shift(): void {
+  /** Removes the oldest request, and returns the estimate for its reply. */
+  #shift(): number {
     this.#host.largeRequests.release(this.#queue.shift()!.largeBytes)
-    this.#queuedReplyBytes -= this.#replyBytes.shift()!
+    const replyBytes = this.#replyBytes.shift()!
+    this.#queuedReplyBytes -= replyBytes
+    this.#host.queuedReplyBytes -= replyBytes
     if (this.#queue.length === 0) this.#largestWriteBytes = 0
+    return replyBytes
   }
 
   /** Whether it is a write or a sync. */
@@ -230,6 +244,8 @@ export class Requests {
 
   /** Drops all requests, because the client has disconnected. */
   drop(): void {
+    this.#host.queuedReplyBytes -= this.#queuedReplyBytes
+    this.#queuedReplyBytes = 0
     for (const operation of this.#queue.takeAll()) {
       this.#host.largeRequests.release(operation.largeBytes)
       if (operation.isWaiting) this.#host.finished(operation)
@@ -373,10 +389,12 @@ export class Requests {
     if (this.#host.tree.isPartial) return this.#host.whenTreeIsWhole(() => this.#answerInTurn())
     for (let operation = this.#queue.peek(); operation !== undefined; operation = this.#queue.peek()) {
       if (operation.isWaiting) break
-      this.#shift()
+      const expectedBytes = this.#replies.bufferedBytes + this.#shift()
       if (operation.verdict !== null) this.#answerVerdict(operation, operation.verdict)
       else if (operation.opCode === opCode.sync) this.#answerSync(operation)
       else this.#answerWaitingRead(operation)
+      // Other clients may have enlarged the znode while the read was queued.
+      this.#replies.forcedBytes += Math.max(0, this.#replies.bufferedBytes - expectedBytes)
     }
     this.#client.resumeIfPossible()
   }

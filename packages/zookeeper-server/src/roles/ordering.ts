@@ -17,7 +17,8 @@ import { ClientConnection } from '../clients/connection.ts'
 import type { PendingOperation } from '../clients/requests.ts'
 import { type Session, SessionTracker } from '../sessions/session-tracker.ts'
 import { smallEntryBytes } from '../storage/commit-queue.ts'
-import { type Applied, ephemeralsPerStep } from '../tree/data-tree.ts'
+import { budgets } from '../budgets.ts'
+import type { Applied } from '../tree/data-tree.ts'
 import { extendedTypesOf } from '../tree/ephemeral-owner.ts'
 import { type Prepared, Preparer } from '../writes/preparer.ts'
 import type { WriteRequest } from '../writes/write-request.ts'
@@ -186,13 +187,13 @@ export class Ordering extends Serving {
   *#closeSession(request: WriteRequest): Steps {
     const { sessionId } = request
     const count = this.#preparer.maxEphemeralsOf(sessionId)
-    if (count <= 2 * ephemeralsPerStep) return this.#prepareAndPropose(request)
+    if (count <= 2 * budgets.ephemeralsPerStep) return this.#prepareAndPropose(request)
     this.log.info(`Closing session 0x${formatZxid(sessionId)}, which has about ${count} ephemeral znodes`)
     yield this.#settled()
     const steps = this.#preparer.prepareLargeClose(request, this.#wallMs())
     let step = steps.next()
     for (; step.done !== true; step = steps.next()) {
-      chargeWork(this.context.clock, ephemeralsPerStep * preparationMs)
+      chargeWork(this.context.clock, budgets.ephemeralsPerStep * preparationMs)
       yield
     }
     this.#propose(step.value)

@@ -11,7 +11,8 @@
  */
 import type { Clock } from '@vivarium/platform'
 import { chargeWork, SerialWork, type Steps } from '@vivarium/platform/internal/base'
-import { type DataTree, ephemeralsPerStep } from '../tree/data-tree.ts'
+import { budgets } from '../budgets.ts'
+import type { DataTree } from '../tree/data-tree.ts'
 import type { Entry } from '../tree/txn.ts'
 import type { Watches } from '../tree/watches.ts'
 
@@ -64,8 +65,8 @@ export class CommitQueue extends SerialWork {
     let deleted = 0
     for (const path of this.#tree.beginClosing(decoded.header, named, this.#watches)) {
       onDeleting?.(decoded.header.clientId, path)
-      if (++deleted % ephemeralsPerStep !== 0) continue
-      chargeWork(this.#clock, ephemeralsPerStep * deletionMs)
+      if (++deleted % budgets.ephemeralsPerStep !== 0) continue
+      chargeWork(this.#clock, budgets.ephemeralsPerStep * deletionMs)
       yield
     }
     complete({ ...commit, decoded: { ...decoded, txn: { type: 'closeSession', paths: null } } })

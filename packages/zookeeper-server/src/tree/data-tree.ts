@@ -42,8 +42,6 @@ interface ClosingSession {
   parents?: ReadonlySet<string | null> | null
 }
 
-/** The number of znodes that one step of a session's end handles. */
-export const ephemeralsPerStep = 500
 /** A longer list of a closeSession transaction takes too long to index, and may have been cut short. */
 const maxIndexedChars = 2 * 1024 * 1024
 export const configPath = '/zookeeper/config'

@@ -12,7 +12,8 @@
  */
 import type { Steps } from '@vivarium/platform/internal/base'
 import { parentOf } from '@vivarium/zookeeper-protocol'
-import { type DataTree, ephemeralsPerStep } from '../tree/data-tree.ts'
+import { budgets } from '../budgets.ts'
+import type { DataTree } from '../tree/data-tree.ts'
 import { nodeDigest } from '../tree/digest.ts'
 import type { WriteContext } from './checks.ts'
 import { PendingZnode } from './pending-znode.ts'
@@ -49,7 +50,7 @@ export function* deleteLargeSession(
       parentAfter.pzxid = zxid
       pending.changeDigest(nodeDigest(parentAfter) - parent.digest)
     }
-    if (++count % ephemeralsPerStep === 0) yield
+    if (++count % budgets.ephemeralsPerStep === 0) yield
   }
   return long.isComplete ? long.paths : short.paths
 }

@@ -151,26 +151,34 @@ for (const [title, interrupt] of Object.entries(interruptions)) {
   })
 }
 
-test('clients that do not read hold a bounded amount of memory, and their sessions expire', async () => {
-  const site = await FailoverSite.start(4, { settings: { maxClientCnxns: 0 } })
-  const { world, leader } = site
+test('clients that do not read hold a bounded amount of memory, stall nobody for long, and expire', async () => {
+  const site = await FailoverSite.start(4, { voters: 1, settings: { maxClientCnxns: 0, snapCount: 100_000 } })
+  const { world } = site
+  const leader = site.members[0]!
   const { clients, database } = leader.server!
-  await during(world, (await site.clientAt(leader)).create('/large', Buffer.alloc(900_000)))
+  const writer = await site.clientAt(leader)
+  for (const at of range(100)) await during(world, writer.create(`/large-${at}`, Buffer.alloc(900_000, at)))
   const deaf: [ZooKeeper, string][] = []
-  for (const _ of range(60)) deaf.push([await site.clientAt(leader), site.newestClientHost])
+  for (const _ of range(100)) deaf.push([await site.clientAt(leader), site.newestClientHost])
   let mostBytes = 0
-  await besideNeighbour(site, leader, async () => {
-    for (const [client, host] of deaf) {
+  let readMs = Number.POSITIVE_INFINITY
+  const waitMs = await besideNeighbour(site, leader, async () => {
+    for (const [at, [client, host]] of deaf.entries()) {
       world.partition([leader.host], [host], true)
-      for (const _ of range(100)) client.getData('/large').catch(() => {})
+      for (const _ of range(100)) client.getData(`/large-${at}`).catch(() => {})
     }
+    await world.pass(500)
+    const askedMs = world.nowMs
+    void writer.getData('/large-0').then(() => {
+      readMs = world.nowMs - askedMs
+    })
     for (let passedMs = 0; passedMs < 8_000; passedMs += 50) {
       await world.pass(50)
-      const bytes = clients.connections.reduce((sum, { socket }) => sum + socket.pendingBytes, 0)
-      mostBytes = Math.max(mostBytes, bytes)
+      mostBytes = Math.max(mostBytes, clients.unsent.bytes)
     }
   })
   assert.ok(mostBytes > 60e6 && mostBytes < 70e6, `${mostBytes} bytes`)
+  assert.ok(readMs < 6_000 && waitMs < 1_000, `${readMs} ms for a large reply, ${waitMs} ms for a small one`)
   const ids = deaf.map(([{ sessionId }]) => sessionId)
   for (const [, host] of deaf) world.machine(host).losePower()
   await world.until('their sessions expire', 40_000, () => !ids.some(id => database.sessions.has(id)))

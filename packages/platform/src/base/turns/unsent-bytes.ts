@@ -1,136 +1,223 @@
 /**
  * Bounds the bytes that a server has written to all its clients, and that these have not read yet.
  *
- * Each connection has its own bound, but a thousand connections that never read would still fill the memory.
- * At the shared bound, the server postpones large replies (`isFull`), and this class closes the connection
- * that has read nothing for longest, until there is room again.
+ * Each connection has its own bound, but a thousand connections would still fill the memory, whether they never
+ * read or merely share a thin link. The two are hard to tell apart: on a congested link, one connection can
+ * go without progress for many seconds. So the bound is kept without closing anything, as far as possible:
  *
- * A client that is reading loses its connection only if the bytes keep growing far beyond the bound. That
- * takes messages that cannot be postponed, such as watch events.
+ *     from this part of the bound
+ *     1/8    equal replies share their bytes
+ *     1/2    large replies wait, if their client still has unread bytes
+ *     1      all large replies wait
+ *
+ * A connection is closed in only three cases:
+ * - A reply is waiting, and the client has read nothing for as long as its own timeout.
+ * - A client that has read everything is waiting, and almost none of the bytes have moved for 5 s. A thin link
+ *   always serves some of its connections, so these clients are not reading, or their link is down.
+ * - Bytes that cannot be postponed, such as watch events, have grown far beyond the bound.
  */
 import type { Clock, Timer } from '../../clock.ts'
+import type { Connection } from '../../network.ts'
+import { Backlog, type Socket } from './backlog.ts'
+import { SharedBuffers } from './shared-buffers.ts'
 
-/** A client that has read nothing for this long is stalled. */
-const stalledAfterMs = 3_000
-/** The interval of the checks while the bound is reached. */
+/** A smaller part of a reply is not worth sharing. */
+export const minSharedBytes: number = 32 * 1024
 const checkEveryMs = 20
-/** At this multiple of the bound, a connection is closed even if it has not stalled for long. */
+const standstillMs = 5_000
+/** The part of all unread bytes that must stand still. */
+const standstillShare = 0.9
 const overflowFactor = 1.5
-
-/** The part of a `Connection` that shows what its peer has not read. */
-interface Socket {
-  readonly pendingBytes: number
-  readonly unwrittenBytes?: number
-}
+const nothingShared: readonly Buffer[] = []
 
 /** The owner of a socket. */
 export interface Sender {
+  /** The time after which a client that has received nothing gives up by itself. */
+  readonly readTimeoutMs: number
   /** Must destroy the socket. `reason` completes a sentence about the client. */
   evict(reason: string): void
 }
 
-interface Backlog {
+interface Entry {
+  readonly socket: Socket
   readonly sender: Sender
-  bytes: number
-  /** Changes when the kernel has accepted a part of one large write. */
-  partialBytes: number
-  lastReadMs: number
+  readonly backlog: Backlog
 }
 
 export class UnsentBytes {
+  /** Bytes of replies that are being built, and have not been written yet. */
+  reservedBytes = 0
   readonly #clock: Clock
   readonly #maxBytes: number
-  readonly #backlogs = new Map<Socket, Backlog>()
-  /** Never less than the true sum. It becomes exact whenever it reaches the bound. */
-  #bytes = 0
+  readonly #entries = new Map<Socket, Entry>()
+  readonly #shared = new SharedBuffers()
+  /** Sums over the backlogs. They are never less than the truth, and exact after each check. */
+  #ownBytes = 0
+  #forcedBytes = 0
+  readonly #waiting = new Map<Socket, { listener: () => void; hadBacklog: boolean }>()
   #timer: Timer | null = null
-  #onRoom = new Set<() => void>()
 
   constructor(clock: Clock, maxBytes: number) {
     this.#clock = clock
     this.#maxBytes = maxBytes
   }
 
-  get isFull(): boolean {
-    return this.#bytes >= this.#maxBytes
+  /** The memory that unread replies take. */
+  get bytes(): number {
+    return this.#ownBytes + this.#shared.bytes
   }
 
-  /** Calls `listener` once, as soon as the bound is no longer reached. Call it only while `isFull`. */
-  whenRoom(listener: () => void): void {
-    this.#onRoom.add(listener)
+  /** Whether large replies should be written with `writeShared`. */
+  get isScarce(): boolean {
+    return this.bytes >= this.#maxBytes / 8
   }
 
-  /** Call after writing `writtenBytes` to the socket. */
-  wrote(socket: Socket, writtenBytes: number, sender: Sender): void {
-    const bytes = socket.pendingBytes
-    if (bytes === 0) return this.forget(socket)
-    let backlog = this.#backlogs.get(socket)
-    if (backlog === undefined) {
-      backlog = { sender, bytes: 0, partialBytes: 0, lastReadMs: this.#clock.monotonicMs() }
-      this.#backlogs.set(socket, backlog)
+  /** Whether a large reply may be built for this socket now. */
+  hasRoomFor(socket: Socket): boolean {
+    const bytes = this.bytes + this.reservedBytes
+    return bytes < this.#maxBytes / 2 || (bytes < this.#maxBytes && socket.pendingBytes === 0)
+  }
+
+  /**
+   * Calls `listener` once, when there is room for the socket, or when the socket has drained or closed.
+   * Replaces the socket's previous listener. Returns a function that ends the wait.
+   */
+  whenRoom(socket: Socket, listener: () => void): () => void {
+    const waiter = { listener, hadBacklog: socket.pendingBytes > 0 }
+    this.#waiting.set(socket, waiter)
+    this.#planCheck()
+    return () => {
+      if (this.#waiting.get(socket) === waiter) this.#waiting.delete(socket)
     }
-    backlog.bytes += writtenBytes
-    this.#bytes += writtenBytes
-    this.#update(socket, backlog)
-    const mustCheck = this.#timer === null ? this.isFull : this.#isOverflowing
-    if (mustCheck) this.#check()
+  }
+
+  /** Call after writing `writtenBytes` to the socket. `forcedBytes` of them could not be postponed. */
+  wrote(socket: Socket, writtenBytes: number, sender: Sender, forcedBytes = 0): void {
+    if (socket.pendingBytes === 0) this.#drop(socket)
+    else this.#add(socket, sender, writtenBytes, forcedBytes, nothingShared)
+  }
+
+  /** Writes `pieces`, and calls `wrote`. The socket keeps no reference to them. */
+  writeShared(socket: Connection, pieces: readonly Buffer[], sender: Sender, forcedBytes = 0): void {
+    const shared: Buffer[] = []
+    let writtenBytes = 0
+    for (const piece of pieces) {
+      const isShared = piece.length >= minSharedBytes && socket.isEncrypted !== true
+      const bytes = isShared ? this.#shared.take(piece) : Buffer.from(piece)
+      if (isShared) shared.push(bytes)
+      socket.write(bytes)
+      writtenBytes += bytes.length
+    }
+    this.#add(socket, sender, writtenBytes, forcedBytes, shared)
+  }
+
+  #add(socket: Socket, sender: Sender, written: number, forced: number, shared: readonly Buffer[]): void {
+    const nowMs = this.#clock.monotonicMs()
+    const entry = this.#entries.get(socket) ?? {
+      socket,
+      sender,
+      backlog: new Backlog(socket, this.#shared, nowMs),
+    }
+    this.#entries.set(socket, entry)
+    this.#change(entry, backlog => {
+      backlog.add(written, forced, shared)
+      backlog.update(nowMs)
+    })
+    if (this.#isOverflowing) this.#closeFlooded()
+    this.#planCheck()
   }
 
   /** Call when the socket has closed. */
   forget(socket: Socket): void {
-    const backlog = this.#backlogs.size === 0 ? undefined : this.#backlogs.get(socket)
-    if (backlog === undefined) return
-    this.#bytes -= backlog.bytes
-    this.#backlogs.delete(socket)
+    this.#drop(socket)
+    this.#wake(socket)
   }
 
   /** Returns for how long the client has left bytes unread without reading any; 0 if it has read all. */
   stalledMs(socket: Socket): number {
-    const backlog = this.#backlogs.get(socket)
-    if (backlog === undefined) return 0
-    this.#update(socket, backlog)
-    return backlog.bytes === 0 ? 0 : this.#clock.monotonicMs() - backlog.lastReadMs
+    const entry = this.#entries.get(socket)
+    if (entry === undefined) return 0
+    const nowMs = this.#clock.monotonicMs()
+    this.#change(entry, backlog => backlog.update(nowMs))
+    return entry.backlog.bytes === 0 ? 0 : nowMs - entry.backlog.lastReadMs
   }
 
-  get #isOverflowing(): boolean {
-    return this.#bytes >= this.#maxBytes * overflowFactor
+  #drop(socket: Socket): void {
+    const entry = this.#entries.size === 0 ? undefined : this.#entries.get(socket)
+    if (entry !== undefined) this.#change(entry, backlog => backlog.clear())
   }
 
-  #update(socket: Socket, backlog: Backlog): void {
-    const { pendingBytes, unwrittenBytes = 0 } = socket
-    if (pendingBytes < backlog.bytes || unwrittenBytes < backlog.partialBytes)
-      backlog.lastReadMs = this.#clock.monotonicMs()
-    this.#bytes += pendingBytes - backlog.bytes
-    backlog.bytes = pendingBytes
-    backlog.partialBytes = unwrittenBytes
-    if (pendingBytes === 0) this.#backlogs.delete(socket)
+  /** Changes a backlog, and keeps the sums up to date. */
+  #change({ socket, backlog }: Entry, change: (backlog: Backlog) => void): void {
+    const { ownBytes, forcedBytes } = backlog
+    change(backlog)
+    this.#ownBytes += backlog.ownBytes - ownBytes
+    this.#forcedBytes += backlog.forcedBytes - forcedBytes
+    if (backlog.bytes === 0) this.#entries.delete(socket)
+  }
+
+  #wake(socket: Socket): void {
+    const waiter = this.#waiting.get(socket)
+    if (waiter === undefined) return
+    this.#waiting.delete(socket)
+    this.#clock.soon(waiter.listener)
+  }
+
+  #planCheck(): void {
+    if (this.isScarce || this.#waiting.size > 0) this.#timer ??= this.#clock.after(checkEveryMs, this.#check)
   }
 
   readonly #check = (): void => {
-    this.#timer?.cancel()
     this.#timer = null
-    for (const [socket, backlog] of this.#backlogs) this.#update(socket, backlog)
-    if (this.isFull) this.#evictStalled()
-    if (this.isFull) this.#timer ??= this.#clock.after(checkEveryMs, this.#check)
-    else if (this.#onRoom.size > 0) this.#clock.soon(() => this.#announceRoom())
+    const nowMs = this.#updateAll()
+    const blocked = [...this.#waiting.keys()].filter(socket => !this.hasRoomFor(socket))
+    const isStarving = blocked.some(({ pendingBytes }) => pendingBytes === 0)
+    if (blocked.length > 0) this.#closeStalled(nowMs, isStarving && this.#isAtStandstill(nowMs))
+    for (const [socket, { hadBacklog }] of this.#waiting)
+      if (this.hasRoomFor(socket) || (hadBacklog && socket.pendingBytes === 0)) this.#wake(socket)
+    this.#planCheck()
   }
 
-  #announceRoom(): void {
-    const listeners = this.#onRoom
-    this.#onRoom = new Set()
-    for (const listener of listeners) listener()
-  }
-
-  #evictStalled(): void {
+  /** Returns the current time. */
+  #updateAll(): number {
     const nowMs = this.#clock.monotonicMs()
-    const oldestFirst = [...this.#backlogs].sort(([, a], [, b]) => a.lastReadMs - b.lastReadMs)
-    for (const [socket, { sender, bytes, lastReadMs }] of oldestFirst) {
-      const stalledMs = Math.round(nowMs - lastReadMs)
-      if (!this.isFull || (stalledMs < stalledAfterMs && !this.#isOverflowing)) return
-      this.forget(socket)
-      sender.evict(
-        `it has not read any of its ${bytes} pending bytes for ${stalledMs} ms, and the unread bytes of all clients have reached the limit of ${this.#maxBytes}`,
-      )
+    const update = (backlog: Backlog) => backlog.update(nowMs)
+    for (const entry of this.#entries.values()) this.#change(entry, update)
+    return nowMs
+  }
+
+  #isAtStandstill(nowMs: number): boolean {
+    let movingBytes = this.reservedBytes
+    for (const { backlog } of this.#entries.values())
+      if (nowMs - backlog.lastReadMs < standstillMs) movingBytes += backlog.bytes
+    return movingBytes <= (1 - standstillShare) * this.bytes
+  }
+
+  #closeStalled(nowMs: number, isAtStandstill: boolean): void {
+    for (const entry of [...this.#entries.values()]) {
+      const timeoutMs = isAtStandstill ? standstillMs : entry.sender.readTimeoutMs
+      if (nowMs - entry.backlog.lastReadMs >= timeoutMs) this.#close(entry, nowMs)
     }
+  }
+
+  get #isOverflowing(): boolean {
+    return this.#forcedBytes >= this.#maxBytes / 2 && this.bytes >= this.#maxBytes * overflowFactor
+  }
+
+  /** Closes connections with many forced bytes, first those that have read nothing for longest. */
+  #closeFlooded(): void {
+    const nowMs = this.#updateAll()
+    const averageBytes = this.#forcedBytes / this.#entries.size
+    const flooded = [...this.#entries.values()].filter(({ backlog }) => backlog.forcedBytes >= averageBytes)
+    for (const entry of flooded.sort((a, b) => a.backlog.lastReadMs - b.backlog.lastReadMs))
+      if (this.#isOverflowing) this.#close(entry, nowMs)
+  }
+
+  #close({ socket, sender, backlog }: Entry, nowMs: number): void {
+    const { bytes, lastReadMs } = backlog
+    this.forget(socket)
+    sender.evict(
+      `it has not read any of its ${bytes} pending bytes for ${Math.round(nowMs - lastReadMs)} ms, and the unread bytes of all clients leave no room within the limit of ${this.#maxBytes}`,
+    )
   }
 }

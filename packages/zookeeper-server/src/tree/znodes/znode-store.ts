@@ -177,10 +177,10 @@ export class ZnodeStore implements Iterable<Znode> {
     for (let { row } = znode; row !== 0; row = this.#after(row, znode.row)) yield new Znode(this.#memory, row)
   }
 
-  /** Returns the number of a znode's descendants. */
-  descendantsOf(znode: Znode): number {
+  /** Returns the number of a znode's descendants, or `max` if it has more. */
+  descendantsOf(znode: Znode, max: number = Number.POSITIVE_INFINITY): number {
     let count = -1
-    for (let { row } = znode; row !== 0; row = this.#after(row, znode.row)) count++
+    for (let { row } = znode; row !== 0 && count < max; row = this.#after(row, znode.row)) count++
     return count
   }
 

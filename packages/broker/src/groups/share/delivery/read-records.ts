@@ -9,6 +9,8 @@ export interface Wanted {
   readonly maxBytes: number
   readonly wantsAborted: boolean
   allocate(sizeBytes: number): Buffer
+  /** Whether a first batch of this size may be read, although it exceeds `maxBytes`. By default it may. */
+  mayExceed?(sizeBytes: number): boolean
 }
 
 /**
@@ -19,7 +21,7 @@ export interface Wanted {
 export async function readRecords(
   log: PartitionLog,
   remote: RemoteReads | null,
-  { fromOffset, upTo, minBytes, maxBytes, wantsAborted, allocate }: Wanted,
+  { fromOffset, upTo, minBytes, maxBytes, wantsAborted, allocate, mayExceed }: Wanted,
 ): Promise<{ bytes: Buffer; aborted: readonly AbortedTransaction[] } | null> {
   const isRemote = () => fromOffset < log.localLogStartOffset && fromOffset >= log.logStartOffset
   if (isRemote()) return (await remote?.tryToRead(log, fromOffset, { maxBytes, wantsAborted })) ?? null
@@ -28,7 +30,7 @@ export async function readRecords(
   const isTooShort = slice.length < minBytes && slice.endOffset >= upTo
   // Retention may have deleted the local segment in the meantime, in which case the slice starts after the
   // requested offset. Return nothing, so that the next fetch reads from remote storage.
-  if (isTooShort || isRemote()) {
+  if (isTooShort || isRemote() || (slice.length > maxBytes && mayExceed?.(slice.length) === false)) {
     slice.release()
     return null
   }

@@ -45,6 +45,7 @@ export interface FetchLimits extends Omit<AcquireLimits, 'lockEndsMs'> {
   readonly minBytes: number
   readonly maxBytes: number
   allocate(sizeBytes: number): Buffer
+  mayExceed?(sizeBytes: number): boolean
 }
 
 export interface Delivered {
