@@ -286,6 +286,12 @@ function bytesCodec(isFlexible: boolean, isNullable: boolean): ValueCodec {
   }
 }
 
+/** As the first element of an array, it stands for `count` elements that are already encoded. */
+export class EncodedElements {
+  readonly writer: MessageWriter = new MessageWriter(64 * 1024)
+  count = 0
+}
+
 function arrayCodec(element: ValueCodec, isFlexible: boolean, isNullable: boolean): ValueCodec {
   return {
     read: reader => {
@@ -313,9 +319,12 @@ function arrayCodec(element: ValueCodec, isFlexible: boolean, isNullable: boolea
         return isFlexible ? writer.unsignedVarint(0) : writer.int32(-1)
       }
       const values = value as readonly unknown[]
-      if (isFlexible) writer.unsignedVarint(values.length + 1)
-      else writer.int32(values.length)
-      for (let i = 0; i < values.length; i++) element.write(writer, values[i])
+      const encoded = values.length > 0 && values[0] instanceof EncodedElements ? values[0] : null
+      const count = encoded === null ? values.length : encoded.count + values.length - 1
+      if (isFlexible) writer.unsignedVarint(count + 1)
+      else writer.int32(count)
+      if (encoded !== null) for (const piece of encoded.writer.pieces()) writer.splice(piece)
+      for (let i = encoded === null ? 0 : 1; i < values.length; i++) element.write(writer, values[i])
     },
   }
 }

@@ -1,7 +1,6 @@
 import { ByteReader, MalformedBytesError } from '@vivarium/bytes'
 import { apiByKey } from './apis.ts'
 import { codecOf } from './codec.ts'
-import type { EncodedTopics } from './encoded-topics.ts'
 import { MessageWriter } from './message-writer.ts'
 import {
   type Api,
@@ -173,10 +172,7 @@ export function writeResponse<Q extends Fields, R extends Fields>(
   const start = writer.totalLength
   writer.int32(correlationId)
   if (responseHeaderIsFlexible(api, apiVersion)) writer.unsignedVarint(0)
-  const { encodedTopics } = body as { encodedTopics?: EncodedTopics }
-  if (encodedTopics === undefined)
-    codecOf(api.response, apiVersion, isFlexible(api, apiVersion), true).write(writer, body as never)
-  else encodedTopics.writeBody(writer, body as never)
+  codecOf(api.response, apiVersion, isFlexible(api, apiVersion), true).write(writer, body as never)
   writer.patchInt32(lengthAt, writer.totalLength - start)
 }
 

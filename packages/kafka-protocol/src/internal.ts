@@ -21,7 +21,7 @@ export {
 } from './broker-extensions.ts'
 export { lz4, MissingCodecError } from './compression/codecs.ts'
 export { zstdFrameEnd } from './compression/zstd.ts'
-export { EncodedTopics } from './encoded-topics.ts'
+export { EncodedItems } from './encoded-items.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'
 export {
   alterMirror,

@@ -10,16 +10,18 @@ export interface CommittedOffset {
   readonly recordOffset: number
 }
 
-type ByGroup = Map<string, Map<string, CommittedOffset>>
+type Offsets = Map<string, CommittedOffset>
 
 /**
  * The committed offsets of groups, by `topic partition`. Offsets that a transactional producer commits take
  * effect at the end of its transaction (KIP-98). This class does no I/O.
  */
 export class CommittedOffsets {
-  readonly #groups: ByGroup = new Map()
-  /** Producer id → offsets in its open transaction. */
-  readonly #open = new Map<number, ByGroup>()
+  readonly #groups = new Map<string, Offsets>()
+  /** By group and producer id: the offsets in open transactions. */
+  readonly #open = new Map<string, Map<number, Offsets>>()
+  /** By producer id: the groups of its open transaction. */
+  readonly #groupsOfProducer = new Map<number, Set<string>>()
   /** By group: the partitions of each commit that is still being replicated. */
   readonly #underWay = new Map<string, Set<ReadonlySet<string>>>()
 
@@ -33,28 +35,55 @@ export class CommittedOffsets {
 
   /** `producerId` is −1 for an offset outside of a transaction. */
   commit(groupId: string, key: string, commit: CommittedOffset, producerId: number): void {
-    let groups = this.#groups
-    if (producerId >= 0) groups = getOrInsert(this.#open, producerId, () => new Map())
-    const offsets = getOrInsert(groups, groupId, () => new Map())
+    const offsets = this.#offsetsFor(groupId, producerId)
     if ((offsets.get(key)?.recordOffset ?? -1) <= commit.recordOffset) offsets.set(key, commit)
+  }
+
+  #offsetsFor(groupId: string, producerId: number): Offsets {
+    if (producerId < 0) return getOrInsert(this.#groups, groupId, () => new Map())
+    getOrInsert(this.#groupsOfProducer, producerId, () => new Set()).add(groupId)
+    const producers = getOrInsert(this.#open, groupId, () => new Map<number, Offsets>())
+    return getOrInsert(producers, producerId, () => new Map())
   }
 
   /** Forgets an offset, unless it was committed after `recordOffset`. */
   delete(groupId: string, key: string, recordOffset: number): void {
-    for (const groups of [this.#groups, ...this.#open.values()]) {
-      const offsets = groups.get(groupId)
-      if ((offsets?.get(key)?.recordOffset ?? recordOffset) >= recordOffset) continue
-      offsets!.delete(key)
-      if (offsets!.size === 0) groups.delete(groupId)
-    }
+    deleteIn(this.#groups, groupId, key, recordOffset)
+    const producers = this.#open.get(groupId)
+    if (producers === undefined) return
+    for (const producerId of producers.keys()) deleteIn(producers, producerId, key, recordOffset)
+    if (producers.size === 0) this.#open.delete(groupId)
   }
 
   endTransaction(producerId: number, isCommit: boolean): void {
-    const groups = this.#open.get(producerId)
-    this.#open.delete(producerId)
-    if (!isCommit || groups === undefined) return
-    for (const [groupId, offsets] of groups)
-      for (const [key, commit] of offsets) this.commit(groupId, key, commit, -1)
+    for (const groupId of this.#groupsOfProducer.get(producerId) ?? []) {
+      const producers = this.#open.get(groupId)
+      const offsets = producers?.get(producerId)
+      if (producers === undefined || offsets === undefined) continue
+      producers.delete(producerId)
+      if (producers.size === 0) this.#open.delete(groupId)
+      if (isCommit) for (const [key, commit] of offsets) this.commit(groupId, key, commit, -1)
+    }
+    this.#groupsOfProducer.delete(producerId)
+  }
+
+  /** Forgets a group's committed offsets for these partitions, and returns them. */
+  take(groupId: string, keys: ReadonlySet<string>): ReadonlyMap<string, CommittedOffset> {
+    const offsets = this.#groups.get(groupId)
+    if (offsets === undefined) return nothing
+    // Deleting all topics of a group is common, and needs no copy.
+    if (offsets.size <= keys.size && !this.#open.has(groupId) && offsets.keys().every(key => keys.has(key))) {
+      this.#groups.delete(groupId)
+      return offsets
+    }
+    const taken: Offsets = new Map()
+    for (const key of keys.size < offsets.size ? keys : offsets.keys()) {
+      const commit = offsets.get(key)
+      if (commit === undefined || !keys.has(key)) continue
+      taken.set(key, commit)
+      this.delete(groupId, key, Number.POSITIVE_INFINITY)
+    }
+    return taken
   }
 
   /** Marks offsets as pending while they are written. Call the returned function after the write. */
@@ -71,13 +100,25 @@ export class CommittedOffsets {
   /** Whether a pending commit or an open transaction may still change this offset (KIP-447). */
   isUnstable(groupId: string, key: string): boolean {
     for (const commit of this.#underWay.get(groupId) ?? []) if (commit.has(key)) return true
-    return this.#open.values().some(groups => groups.get(groupId)?.has(key))
+    return (
+      this.#open
+        .get(groupId)
+        ?.values()
+        .some(offsets => offsets.has(key)) ?? false
+    )
   }
 
   /** Whether a pending commit or an open transaction may still give the group an offset. */
   isAwaiting(groupId: string): boolean {
-    return this.#underWay.has(groupId) || this.#open.values().some(groups => groups.has(groupId))
+    return this.#underWay.has(groupId) || this.#open.has(groupId)
   }
+}
+
+function deleteIn<K>(owners: Map<K, Offsets>, owner: K, key: string, recordOffset: number): void {
+  const offsets = owners.get(owner)
+  if (offsets === undefined || (offsets.get(key)?.recordOffset ?? recordOffset) >= recordOffset) return
+  offsets.delete(key)
+  if (offsets.size === 0) owners.delete(owner)
 }
 
 const nothing: ReadonlyMap<string, CommittedOffset> = new Map()

@@ -7,7 +7,7 @@ import {
   type RecordToWrite,
 } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, type Random, type Timer } from '@vivarium/platform'
-import { everyAligned, firstCount, within } from '@vivarium/platform/internal/base'
+import { chargeWork, everyAligned, firstCount, within } from '@vivarium/platform/internal/base'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import { commitErrors, coordinatorErrors, groupErrors } from '../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
@@ -46,6 +46,8 @@ const tickMs = 100
 /** How long a heartbeat waits for its share partitions to be initialized. */
 const heartbeatTimeoutMs = 1_000
 const offsetCommitVersion = 3
+/** The CPU time for building and writing one tombstone. */
+const tombstoneMs = 0.004
 
 export interface OffsetToCommit extends TopicPartition {
   offset: number
@@ -338,6 +340,12 @@ export class GroupCoordinator {
     return sum
   }
 
+  /** @internal */
+  offsetCountOf(groupId: string): number {
+    const coordinated = this.#runtime.coordinated(groupId)
+    return typeof coordinated === 'number' ? 0 : coordinated.state.offsets.of(groupId).size
+  }
+
   async #persist(group: Group): Promise<number> {
     const coordinated = this.#runtime.coordinated(group.id)
     if (typeof coordinated === 'number') return coordinated
@@ -446,6 +454,7 @@ export class GroupCoordinator {
   }
 
   #tombstones(keys: readonly Buffer[]): RecordToWrite[] {
+    chargeWork(this.#broker.clock, keys.length * tombstoneMs)
     const timestampMs = this.#broker.clock.wallMs()
     return keys.map(key => ({ key, value: null, timestampMs }))
   }

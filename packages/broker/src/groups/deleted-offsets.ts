@@ -2,9 +2,13 @@ import { background, type Log } from '@vivarium/platform'
 import { splitPartition, type TopicPartition } from '../coordination/topic-partitions.ts'
 import type { KeptOffsets } from '../metadata/kept-topic-znode.ts'
 import type { KeptTopics } from '../undelete/kept-topics.ts'
+import type { CommittedOffset } from './committed-offsets.ts'
 import type { GroupsOfPartition } from './groups-of-partition.ts'
 
-/** A group's offsets that belonged to deleted partitions. */
+/** The most offsets that one step handles. Their tombstones also fit into one batch of the default size. */
+export const offsetsPerStep = 1_000
+
+/** A part of a group's offsets that belonged to deleted partitions. */
 export interface DroppedOffsets {
   readonly groupId: string
   readonly gone: (KeptOffsets['offsets'][number] & TopicPartition & { key: string; topicId: string })[]
@@ -12,44 +16,52 @@ export interface DroppedOffsets {
 
 /**
  * Removes the committed offsets of deleted partitions from memory, for all groups in one `__consumer_offsets`
- * partition. That cannot wait, because the topic may be recreated at any time. Pass each result to
- * `eraseDropped`, which costs much more.
+ * partition. That cannot wait, because the topic may be recreated at any time. Everything else costs much
+ * more, so the result is computed only as it is read.
  */
 export function dropDeletedOffsets(
   { offsets }: GroupsOfPartition,
   deleted: ReadonlySet<string>,
   deletedIds: ReadonlyMap<string, string>,
-): DroppedOffsets[] {
-  const dropped: DroppedOffsets[] = []
-  for (const groupId of deleted.size === 0 ? [] : [...offsets.groupIds()]) {
-    const gone: DroppedOffsets['gone'] = []
-    for (const [key, { offset, metadata }] of offsets.of(groupId)) {
-      if (!deleted.has(key)) continue
-      const { topic, partition } = splitPartition(key)
-      gone.push({ key, topic, partition, topicId: deletedIds.get(topic)!, offset, metadata })
-    }
-    for (const { key } of gone) offsets.delete(groupId, key, Number.POSITIVE_INFINITY)
-    if (gone.length > 0) dropped.push({ groupId, gone })
+): Iterable<DroppedOffsets> {
+  const taken = new Map<string, ReadonlyMap<string, CommittedOffset>>()
+  for (const groupId of deleted.size === 0 ? [] : offsets.groupIds()) {
+    const commits = offsets.take(groupId, deleted)
+    if (commits.size > 0) taken.set(groupId, commits)
   }
-  return dropped
+  // The caller's map may change before the result is read.
+  return inParts(taken, taken.size === 0 ? deletedIds : new Map(deletedIds))
 }
 
-/** Writes the tombstones of dropped offsets. If the topic can be undeleted, saves the offsets before that. */
-export async function eraseDropped(
+function* inParts(
+  taken: ReadonlyMap<string, ReadonlyMap<string, CommittedOffset>>,
+  deletedIds: ReadonlyMap<string, string>,
+): Generator<DroppedOffsets> {
+  for (const [groupId, commits] of taken) {
+    let gone: DroppedOffsets['gone'] = []
+    for (const [key, { offset, metadata }] of commits) {
+      const { topic, partition } = splitPartition(key)
+      gone.push({ key, topic, partition, topicId: deletedIds.get(topic)!, offset, metadata })
+      if (gone.length < offsetsPerStep) continue
+      yield { groupId, gone }
+      gone = []
+    }
+    if (gone.length > 0) yield { groupId, gone }
+  }
+}
+
+/** Saves dropped offsets for an undelete. */
+export async function keepDropped({ groupId, gone }: DroppedOffsets, { store }: KeptTopics): Promise<void> {
+  for (const [topicId, list] of Map.groupBy(gone, ({ topicId }) => topicId))
+    await store.keepOffsets(topicId, keptOffsetsOf(groupId, list))
+}
+
+/** Returns the partitions that need a tombstone. The group may have committed for a recreated topic meanwhile. */
+export function stillDropped(
   { offsets }: GroupsOfPartition,
   { groupId, gone }: DroppedOffsets,
-  keptTopics: KeptTopics,
-  writeTombstones: (partitions: TopicPartition[]) => Promise<unknown>,
-): Promise<void> {
-  try {
-    for (const [topicId, list] of Map.groupBy(keptTopics.isEnabled ? gone : [], ({ topicId }) => topicId)) {
-      await keptTopics.store.keepOffsets(topicId, keptOffsetsOf(groupId, list))
-    }
-  } finally {
-    await writeTombstones(
-      gone.filter(({ key }) => !offsets.of(groupId).has(key) && !offsets.isUnstable(groupId, key)),
-    )
-  }
+): TopicPartition[] {
+  return gone.filter(({ key }) => !offsets.of(groupId).has(key) && !offsets.isUnstable(groupId, key))
 }
 
 /**

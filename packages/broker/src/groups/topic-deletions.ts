@@ -3,10 +3,17 @@ import { SerialWork, type Steps } from '@vivarium/platform/internal/base'
 import type { Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
 import { partitionKey, type TopicPartition } from '../coordination/topic-partitions.ts'
 import type { KeptTopics } from '../undelete/kept-topics.ts'
-import { type DroppedOffsets, dropDeletedOffsets, eraseDropped } from './deleted-offsets.ts'
+import {
+  type DroppedOffsets,
+  dropDeletedOffsets,
+  keepDropped,
+  offsetsPerStep,
+  stillDropped,
+} from './deleted-offsets.ts'
 import type { GroupsOfPartition } from './groups-of-partition.ts'
 
-const groupsPerTurn = 500
+/** The clean-up of a group costs as much as that of this many offsets, in addition to its own offsets. */
+const offsetsPerGroup = 2
 
 interface Effects {
   deleteOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<unknown>
@@ -24,6 +31,7 @@ export class TopicDeletions {
   readonly #log: Log
   readonly #effects: Effects
   readonly #work: SerialWork
+  #offsetsInTurn = 0
 
   constructor(
     broker: { readonly clock: Clock; readonly keptTopics: KeptTopics },
@@ -73,14 +81,24 @@ export class TopicDeletions {
     keys: ReadonlySet<string>,
     topicIds: ReadonlyMap<string, string>,
   ): void {
-    const erase = (dropped: DroppedOffsets) => {
-      const { groupId } = dropped
-      const writeTombstones = (gone: TopicPartition[]) => this.#effects.deleteOffsets(groupId, gone)
-      background(eraseDropped(state, dropped, this.#broker.keptTopics, writeTombstones), error =>
+    const { keptTopics } = this.#broker
+    const inBackground = (task: Promise<unknown>, { groupId }: DroppedOffsets) =>
+      background(task, error =>
         this.#log.error(`Could not delete the offsets of group ${groupId} for deleted topics`, error),
       )
-    }
-    this.#work.addSteps(forEachGroup(dropDeletedOffsets(state, keys, topicIds), erase))
+    const erase = (dropped: DroppedOffsets) =>
+      inBackground(this.#effects.deleteOffsets(dropped.groupId, stillDropped(state, dropped)), dropped)
+    // Many groups finish saving in the same turn, so their tombstones must queue up again.
+    const keepAndErase = (dropped: DroppedOffsets) =>
+      inBackground(
+        keepDropped(dropped, keptTopics).finally(() => this.#forEach([dropped], erase, sizeOf)),
+        dropped,
+      )
+    this.#forEach(
+      dropDeletedOffsets(state, keys, topicIds),
+      keptTopics.isEnabled ? keepAndErase : erase,
+      sizeOf,
+    )
   }
 
   #forgetUnusedGroups(coordinated: Coordinated<GroupsOfPartition>): void {
@@ -90,14 +108,27 @@ export class TopicDeletions {
         this.#log.error(`Could not remove the unused group ${groupId}`, error),
       )
     }
-    this.#work.addSteps(forEachGroup([...coordinated.state.groups.keys()], forget))
+    const { groups, offsets } = coordinated.state
+    const withoutOffsets = [...groups.keys()].filter(groupId => offsets.of(groupId).size === 0)
+    this.#forEach(withoutOffsets, forget, () => 0)
+  }
+
+  #forEach<T>(items: Iterable<T>, cleanUp: (item: T) => void, offsetsIn: (item: T) => number): void {
+    this.#work.addSteps(this.#stepsFor(items, cleanUp, offsetsIn))
+  }
+
+  /** Most of a clean-up happens in promise callbacks, which no step can measure. So the offsets are counted. */
+  *#stepsFor<T>(items: Iterable<T>, cleanUp: (item: T) => void, offsetsIn: (item: T) => number): Steps {
+    for (const item of items) {
+      cleanUp(item)
+      this.#offsetsInTurn += offsetsPerGroup + offsetsIn(item)
+      if (this.#offsetsInTurn < offsetsPerStep) continue
+      this.#offsetsInTurn = 0
+      yield Promise.resolve()
+    }
   }
 }
 
-/** Most of a group's clean-up happens in promise callbacks, which no step can measure. So each step ends the turn. */
-function* forEachGroup<T>(groups: readonly T[], cleanUp: (group: T) => void): Steps {
-  for (const [index, group] of groups.entries()) {
-    cleanUp(group)
-    if ((index + 1) % groupsPerTurn === 0) yield Promise.resolve()
-  }
+function sizeOf({ gone }: DroppedOffsets): number {
+  return gone.length
 }

@@ -1,4 +1,5 @@
 import { errorCode, type MetadataRequest, metadata, ZERO_UUID } from '@vivarium/kafka-protocol'
+import type { EncodedItems } from '@vivarium/kafka-protocol/internal'
 import type { Steps } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import { maxNewPartitions } from '../metadata/limits.ts'
@@ -31,9 +32,9 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
     return { ...clusterOf(request, context, broker, former), topics }
   }
   const steps = listKnown(request, context, broker, former)
-  const { unlisted, ...listed } = await workloadOf(broker).buildLarge(steps)
+  const { unlisted, encoded, ...cluster } = await workloadOf(broker).buildLarge(steps)
   const topics = unlisted.length === 0 ? [] : await describe(unlisted, request, context, broker)
-  return { ...listed, topics }
+  return { ...cluster, topics: encoded.followedBy(topics) }
 })
 
 /** A response with this many partitions is built over several turns. */
@@ -78,7 +79,7 @@ function* listKnown(
   context: RequestContext,
   broker: Broker,
   former: readonly CachedBroker[],
-): Steps<ReturnType<typeof clusterOf> & { unlisted: AskedTopic[]; encodedTopics: unknown }> {
+): Steps<ReturnType<typeof clusterOf> & { unlisted: AskedTopic[]; encoded: EncodedItems }> {
   const isForAll = wantsAll(request, context.apiVersion)
   const names = new Set(isForAll ? visibleTopics(context, broker) : [])
   const unlisted: AskedTopic[] = []
@@ -93,7 +94,7 @@ function* listKnown(
   const hasExtras = request.includeTopicAuthorizedOperations
   const { topics, mayBeStale } = yield* listTopics(broker, context, [...names], hasExtras ? extrasOf : null)
   if (mayBeStale) context.disconnect?.()
-  return { ...cluster, unlisted, encodedTopics: topics }
+  return { ...cluster, unlisted, encoded: topics }
 }
 
 async function describe(

@@ -1,8 +1,11 @@
 import { errorCode, offsetFetch } from '@vivarium/kafka-protocol'
+import { chargeWork, pushTo } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import { partitionKey, splitPartition } from '../coordination/topic-partitions.ts'
+import type { CommittedOffset, CommittedOffsets } from '../groups/committed-offsets.ts'
 import { storedOffset } from '../groups/zookeeper-offsets.ts'
 import { handler } from '../requests/handler.ts'
+import { describeAll } from '../requests/long-lists.ts'
 import type { Permission } from '../requests/permissions.ts'
 import { withFewRepeats } from '../requests/repeated-items.ts'
 import type { Client } from '../security/client.ts'
@@ -12,6 +15,8 @@ export const permission: Permission = { inHandler: ['Describe Group', 'Describe 
 type PartitionRequest = readonly { name: string; partitionIndexes: readonly number[] }[] | null
 
 const firstVersionWithGroups = 8
+/** The CPU time for describing and encoding one offset. */
+const offsetMs = 0.001
 
 /**
  * Returns a group's committed offsets.
@@ -28,28 +33,27 @@ export default handler(offsetFetch, [0, 9], async (request, { apiVersion, client
     const found = await oldOffsetsOf(broker, request.groupId, asked.allowed ?? [])
     return { topics: [...found, ...asked.refused] }
   }
+  const { requireStable } = request
   if (apiVersion >= firstVersionWithGroups) {
+    const groups = withFewRepeats(request.groups, ({ groupId }) => groupId)
+    const sources = await Promise.all(groups.map(({ groupId }) => sourceOf(broker, client, groupId)))
+    const list = { api: offsetFetch, apiVersion, field: 'groups' }
     return {
-      groups: await Promise.all(
-        withFewRepeats(request.groups, ({ groupId }) => groupId).map(
-          async ({ groupId, topics, ...member }) => {
-            const refused = checkMember(broker, groupId, member)
-            if (refused !== errorCode.NONE) return { groupId, errorCode: refused }
-            return {
-              groupId,
-              ...(await allowedOffsetsOf(broker, client, groupId, topics, request.requireStable)),
-            }
-          },
-        ),
-      ),
+      groups: await describeAll(broker, list, groups, ({ groupId, topics, ...member }, at) => {
+        const refused = checkMember(broker, groupId, member)
+        if (refused !== errorCode.NONE) return { groupId, errorCode: refused }
+        chargeWork(broker.clock, broker.groups.offsetCountOf(groupId) * offsetMs)
+        return { groupId, ...allowedOffsetsOf(sources[at]!, client, groupId, topics, requireStable) }
+      }),
     }
   }
-  const { errorCode: code, topics } = await allowedOffsetsOf(
-    broker,
+  const source = await sourceOf(broker, client, request.groupId)
+  const { errorCode: code, topics } = allowedOffsetsOf(
+    source,
     client,
     request.groupId,
     request.topics,
-    request.requireStable,
+    requireStable,
   )
   if (apiVersion >= 2 || code === errorCode.NONE) return { errorCode: code, topics }
   return {
@@ -59,6 +63,16 @@ export default handler(offsetFetch, [0, 9], async (request, { apiVersion, client
     })),
   }
 })
+
+/** The offsets of a group's coordinator, or an error code. */
+type Source = CommittedOffsets | number
+
+/** An unauthorized client must not make the coordinator prove its leadership, which writes a record. */
+function sourceOf(broker: Broker, client: Client, groupId: string): Promise<Source> | Source {
+  return client.sees('Describe', 'Group', groupId)
+    ? broker.groups.offsets(groupId)
+    : errorCode.GROUP_AUTHORIZATION_FAILED
+}
 
 function checkMember(
   broker: Broker,
@@ -74,8 +88,8 @@ function checkMember(
  * Returns a group's offsets for the topics that the client may describe. Other topics are omitted, or get an
  * authorization error if the client has named them explicitly.
  */
-async function allowedOffsetsOf(
-  broker: Broker,
+function allowedOffsetsOf(
+  source: Source,
   client: Client,
   groupId: string,
   asked: PartitionRequest,
@@ -83,7 +97,7 @@ async function allowedOffsetsOf(
 ) {
   const { code, allowed, refused } = sift(client, groupId, asked)
   if (code !== errorCode.NONE) return { errorCode: code, topics: refused }
-  const found = await offsetsOf(broker, groupId, allowed, requireStable)
+  const found = offsetsOf(source, groupId, allowed, requireStable)
   const isSeen = ({ name }: { name: string }) => asked !== null || client.sees('Describe', 'Topic', name)
   return { ...found, topics: [...found.topics.filter(isSeen), ...refused] }
 }
@@ -126,8 +140,7 @@ function oldOffsetsOf(broker: Broker, groupId: string, asked: NonNullable<Partit
   )
 }
 
-async function offsetsOf(broker: Broker, groupId: string, asked: PartitionRequest, requireStable: boolean) {
-  const offsets = await broker.groups.offsets(groupId)
+function offsetsOf(offsets: Source, groupId: string, asked: PartitionRequest, requireStable: boolean) {
   if (typeof offsets === 'number')
     return {
       errorCode: offsets,
@@ -137,25 +150,36 @@ async function offsetsOf(broker: Broker, groupId: string, asked: PartitionReques
       })),
     }
   const stored = offsets.of(groupId)
-  const topics = withFewRepeats(asked ?? allOf(stored.keys()), ({ name }) => name).map(
-    ({ name, partitionIndexes }) => ({
-      name,
-      partitions: withFewRepeats(partitionIndexes).map(partitionIndex => {
-        const key = partitionKey({ topic: name, partition: partitionIndex })
-        if (requireStable && offsets.isUnstable(groupId, key))
-          return { ...absent(partitionIndex), errorCode: errorCode.UNSTABLE_OFFSET_COMMIT as number }
-        const commit = stored.get(key)
-        if (commit === undefined) return absent(partitionIndex)
-        return {
-          partitionIndex,
-          committedOffset: commit.offset,
-          committedLeaderEpoch: commit.leaderEpoch,
-          metadata: commit.metadata,
-          errorCode: errorCode.NONE as number,
-        }
-      }),
+  const mayBeUnstable = requireStable && offsets.isAwaiting(groupId)
+  const describe = (partitionIndex: number, key: string, commit: CommittedOffset | undefined) => {
+    if (mayBeUnstable && offsets.isUnstable(groupId, key))
+      return { ...absent(partitionIndex), errorCode: errorCode.UNSTABLE_OFFSET_COMMIT as number }
+    if (commit === undefined) return absent(partitionIndex)
+    return {
+      partitionIndex,
+      committedOffset: commit.offset,
+      committedLeaderEpoch: commit.leaderEpoch,
+      metadata: commit.metadata,
+      errorCode: errorCode.NONE as number,
+    }
+  }
+  const describeAsked = ({ name, partitionIndexes }: NonNullable<PartitionRequest>[number]) => ({
+    name,
+    partitions: withFewRepeats(partitionIndexes).map(partition => {
+      const key = partitionKey({ topic: name, partition })
+      return describe(partition, key, stored.get(key))
     }),
-  )
+  })
+  if (asked !== null) {
+    const topics = withFewRepeats(asked, ({ name }) => name).map(describeAsked)
+    return { errorCode: errorCode.NONE as number, topics }
+  }
+  const byTopic = new Map<string, ReturnType<typeof describe>[]>()
+  for (const [key, commit] of stored) {
+    const { topic, partition } = splitPartition(key)
+    pushTo(byTopic, topic, describe(partition, key, commit))
+  }
+  const topics = Array.from(byTopic, ([name, partitions]) => ({ name, partitions }))
   return { errorCode: errorCode.NONE as number, topics }
 }
 
@@ -167,12 +191,4 @@ function absent(partitionIndex: number) {
     metadata: '',
     errorCode: errorCode.NONE as number,
   }
-}
-
-function allOf(keys: Iterable<string>): { name: string; partitionIndexes: number[] }[] {
-  const topics = Map.groupBy(Array.from(keys, splitPartition), ({ topic }) => topic)
-  return Array.from(topics, ([name, list]) => ({
-    name,
-    partitionIndexes: list.map(({ partition }) => partition),
-  }))
 }

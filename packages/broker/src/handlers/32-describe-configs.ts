@@ -5,6 +5,7 @@ import { topicKeys, topicSetting } from '../metadata/topic-configs.ts'
 import type { Refusal } from '../metadata/topic-creation.ts'
 import { topicNameProblem } from '../metadata/topic-names.ts'
 import { handler } from '../requests/handler.ts'
+import { describeAll } from '../requests/long-lists.ts'
 import { eachResource, type Permission } from '../requests/permissions.ts'
 import { withFewRepeats } from '../requests/repeated-items.ts'
 import {
@@ -59,34 +60,40 @@ export default handler(describeConfigs, [0, 4], async (request, { apiVersion }, 
     .slice(0, maxResources)
     .flatMap(({ resourceType: type, resourceName }) => (type === resourceType.topic ? resourceName : []))
   await broker.configs.refreshTopics(topics.filter(name => broker.metadata.topic(name) !== null))
-  const results = resources.map(({ resourceType: type, resourceName, configurationKeys }, at) => {
-    const keys = new Set(configurationKeys)
-    const found = at >= maxResources ? tooMany : entriesOf(broker, type, resourceName)
-    const head = { resourceType: type, resourceName }
-    if ('code' in found) return { ...head, errorCode: found.code, errorMessage: found.message }
-    const configs = found
-      .filter(({ name }) => keys.size === 0 || keys.has(name))
-      .map(({ name, key, isReadOnly, isSecret = false, value, source, synonyms }) => {
-        const isSensitive = isSecret || key.type === 'password'
-        return {
-          name,
-          value: isSensitive ? null : value,
-          readOnly: isReadOnly,
-          isSensitive,
-          ...(apiVersion === 0 ? { isDefault: source === configSource.default } : { configSource: source }),
-          ...(apiVersion >= 1 && request.includeSynonyms
-            ? { synonyms: synonyms.map(synonym => (isSensitive ? { ...synonym, value: null } : synonym)) }
-            : {}),
-          ...(apiVersion >= 3
-            ? {
-                configType: key === unknownKey ? 0 : configType[key.type],
-                documentation: request.includeDocumentation ? documentationOf(key) : null,
-              }
-            : { documentation: null }),
-        }
-      })
-    return { ...head, errorCode: errorCode.NONE, errorMessage: null, configs }
-  })
+  const list = { api: describeConfigs, apiVersion, field: 'results' }
+  const results = await describeAll(
+    broker,
+    list,
+    resources,
+    ({ resourceType: type, resourceName, configurationKeys }, at) => {
+      const keys = new Set(configurationKeys)
+      const found = at >= maxResources ? tooMany : entriesOf(broker, type, resourceName)
+      const head = { resourceType: type, resourceName }
+      if ('code' in found) return { ...head, errorCode: found.code, errorMessage: found.message }
+      const configs = found
+        .filter(({ name }) => keys.size === 0 || keys.has(name))
+        .map(({ name, key, isReadOnly, isSecret = false, value, source, synonyms }) => {
+          const isSensitive = isSecret || key.type === 'password'
+          return {
+            name,
+            value: isSensitive ? null : value,
+            readOnly: isReadOnly,
+            isSensitive,
+            ...(apiVersion === 0 ? { isDefault: source === configSource.default } : { configSource: source }),
+            ...(apiVersion >= 1 && request.includeSynonyms
+              ? { synonyms: synonyms.map(synonym => (isSensitive ? { ...synonym, value: null } : synonym)) }
+              : {}),
+            ...(apiVersion >= 3
+              ? {
+                  configType: key === unknownKey ? 0 : configType[key.type],
+                  documentation: request.includeDocumentation ? documentationOf(key) : null,
+                }
+              : { documentation: null }),
+          }
+        })
+      return { ...head, errorCode: errorCode.NONE, errorMessage: null, configs }
+    },
+  )
   return { results }
 })
 

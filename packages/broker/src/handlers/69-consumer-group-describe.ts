@@ -6,6 +6,7 @@ import type { LiveGroup } from '../groups/consumer/live-group.ts'
 import { assignedTopics } from '../groups/consumer/stored-group.ts'
 import { preferredAssignor } from '../groups/consumer/targets.ts'
 import { handler } from '../requests/handler.ts'
+import { describeAll } from '../requests/long-lists.ts'
 import { eachId, type Permission } from '../requests/permissions.ts'
 import { withFewRepeats } from '../requests/repeated-items.ts'
 import type { Client } from '../security/client.ts'
@@ -27,25 +28,32 @@ const newMember = 1
 export default handler(
   consumerGroupDescribe,
   [0, 1],
-  ({ groupIds, includeAuthorizedOperations }, { client }, broker) => ({
-    groups: withFewRepeats(groupIds).map(groupId => {
-      const group = broker.groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)
-      if (typeof group === 'number' && group !== errorCode.GROUP_ID_NOT_FOUND)
-        return { groupId, errorCode: group }
-      if (typeof group === 'number' || group.type !== 'consumer')
-        return { groupId, ...absent(groupId, broker) }
-      const described = describe(group, broker, client)
-      if (described === null)
+  async ({ groupIds, includeAuthorizedOperations }, { apiVersion, client }, broker) => ({
+    groups: await describeAll(
+      broker,
+      { api: consumerGroupDescribe, apiVersion, field: 'groups' },
+      withFewRepeats(groupIds),
+      groupId => {
+        const group = broker.groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)
+        if (typeof group === 'number' && group !== errorCode.GROUP_ID_NOT_FOUND)
+          return { groupId, errorCode: group }
+        if (typeof group === 'number' || group.type !== 'consumer')
+          return { groupId, ...absent(groupId, broker) }
+        const described = describe(group, broker, client)
+        if (described === null)
+          return {
+            groupId,
+            errorCode: errorCode.TOPIC_AUTHORIZATION_FAILED,
+            errorMessage: 'The group subscribes to topics that you are not authorized to describe.',
+          }
         return {
-          groupId,
-          errorCode: errorCode.TOPIC_AUTHORIZATION_FAILED,
-          errorMessage: 'The group subscribes to topics that you are not authorized to describe.',
+          ...described,
+          ...(includeAuthorizedOperations
+            ? { authorizedOperations: client.operations('Group', groupId) }
+            : {}),
         }
-      return {
-        ...described,
-        ...(includeAuthorizedOperations ? { authorizedOperations: client.operations('Group', groupId) } : {}),
-      }
-    }),
+      },
+    ),
   }),
 )
 

@@ -9,7 +9,8 @@
  *   to the partitions, which are immutable.
  * - A listing is reused only until the next update, and only for a client that may see the same topics.
  */
-import { EncodedTopics } from '@vivarium/kafka-protocol/internal'
+import { metadata } from '@vivarium/kafka-protocol'
+import { EncodedItems } from '@vivarium/kafka-protocol/internal'
 import type { Steps } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import type { RequestContext } from '../requests/handler.ts'
@@ -22,7 +23,7 @@ const keptMs = 1_000
 const maxKept = 4
 
 export interface Listing {
-  readonly topics: EncodedTopics
+  readonly topics: EncodedItems
   readonly mayBeStale: boolean
 }
 
@@ -53,7 +54,7 @@ export function* listTopics(
 
   const reachable = new Set(broker.metadata.brokers(listenerName).map(({ id }) => id))
   const describer = new TopicDescriber(broker, apiVersion, id => reachable.has(id))
-  const topics = new EncodedTopics(apiVersion)
+  const topics = new EncodedItems(metadata, apiVersion, 'topics')
   let count = 0
   for (const state of names.map(name => stateOf(broker, name))) {
     topics.add({ ...describer.describe(state), ...extrasOf?.(state.name) })
