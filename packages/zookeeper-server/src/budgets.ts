@@ -2,10 +2,7 @@
  * The sizes at which a server divides or postpones work. They are not settings. The simulation shrinks them, so
  * that its faults meet divided work.
  */
-export const budgets: Record<
-  'allUnsentBytes' | 'smallReplyBytes' | 'queuedReplyBytes' | 'allQueuedReplyBytes' | 'ephemeralsPerStep',
-  number
-> = {
+export const budgets = {
   /** The replies and events that all clients together have not read yet. */
   allUnsentBytes: 64 * 1024 * 1024,
   /** A client may have this many bytes of unread replies even while the shared bound is reached. */
@@ -16,4 +13,6 @@ export const budgets: Record<
   allQueuedReplyBytes: 8 * 1024 * 1024,
   /** The znodes that one step of a session's end handles. */
   ephemeralsPerStep: 500,
+  /** The CPU time of such a step, which a simulated machine charges. */
+  ephemeralStepMs: 2,
 }

@@ -8,7 +8,7 @@ import {
   withTls,
 } from '@vivarium/platform'
 import { KerberosService, renewCertificates } from '@vivarium/platform/internal'
-import { BackgroundBugs } from '@vivarium/platform/internal/base'
+import { BackgroundBugs, SerialWork } from '@vivarium/platform/internal/base'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
 import { answerWord, isFourLetterWord } from './admin/four-letter-words.ts'
 import { ServerView } from './admin/server-view.ts'
@@ -71,8 +71,9 @@ export class ZooKeeperServer {
     this.#startedMs = world.clock.monotonicMs()
     const fail = (error: Error) => this.#fail(error)
     this.database = new Database(this.#world, settings, this.stats, fail)
+    const longAnswers = new SerialWork(world.clock)
     const answer = (word: string) =>
-      isFourLetterWord(word) ? answerWord(word, this.view, settings.fourLetterWords) : null
+      isFourLetterWord(word) ? answerWord(word, this.view, settings.fourLetterWords, longAnswers) : null
     this.clients = new Clients(world, settings, this.database, this.stats, answer, fail)
     this.#audit = settings.values['audit.enable'] === 'true' ? new AuditLog(world, settings) : null
   }

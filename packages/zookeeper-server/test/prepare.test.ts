@@ -23,7 +23,13 @@ import { type Prepared, Preparer } from '../src/writes/preparer.ts'
 const usual = fc.constantFrom('/a', '/b', '/a/c', '/a/d', '/a/c/e')
 const path = fc.oneof({ weight: 9, arbitrary: usual }, fc.constantFrom('/nowhere/g', '//', '/zookeeper'))
 const version = fc.constantFrom(-1, -1, -1, -1, 0, 1)
-const data = fc.constantFrom(null, Buffer.alloc(0), Buffer.from('some'), Buffer.alloc(2000, 7))
+const data = fc.constantFrom(
+  null,
+  Buffer.alloc(0),
+  Buffer.from('some'),
+  Buffer.alloc(2000, 7),
+  Buffer.alloc(5000, 8),
+)
 const acl = fc.constantFrom<Acl[]>([...openAcl], [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }])
 const flags = fc.constantFrom(createMode.PERSISTENT, createMode.EPHEMERAL, createMode.PERSISTENT_SEQUENTIAL)
 

@@ -1,3 +1,4 @@
+import type { SerialWork, Steps } from '@vivarium/platform/internal/base'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
 import type { ClientConnection } from '../clients/connection.ts'
 import type { Watcher } from '../tree/watches.ts'
@@ -5,8 +6,9 @@ import { decimal } from './metrics.ts'
 import { versionText } from './version.ts'
 import type { AdminView } from './view.ts'
 
-type Word = (view: AdminView) => string | Promise<string>
+type Word = (view: AdminView, work: SerialWork) => string | Promise<string>
 
+const linesPerStep = 2_000
 const notServing = 'This ZooKeeper instance is not currently serving requests\n'
 
 /** Four-letter words that are served even while the server is not serving clients. */
@@ -49,23 +51,8 @@ const whileServing: Record<string, Word> = {
     const { data } = view.watches()
     return `${data.watcherCount} connections watching ${data.pathCount} paths\nTotal watches:${data.count}\n`
   },
-  wchc: view => {
-    const { data } = view.watches()
-    const rows = Array.from(
-      data.watchers(),
-      watcher =>
-        `${sessionOf(watcher)}\n${Array.from(data.pathsOf(watcher).keys(), p => `\t${p}\n`).join('')}`,
-    )
-    return `${rows.join('')}\n`
-  },
-  wchp: view => {
-    const { data } = view.watches()
-    const rows = Array.from(
-      data.paths(),
-      path => `${path}\n${Array.from(data.watchersOf(path), w => `\t${sessionOf(w)}\n`).join('')}`,
-    )
-    return `${rows.join('')}\n`
-  },
+  wchc: (view, work) => joinInSteps(watchesBySession(view), work),
+  wchp: (view, work) => joinInSteps(watchesByPath(view), work),
   dirs: async view => {
     const { data, log } = await view.dataSizes()
     return `datadir_size: ${data}\nlogdir_size: ${log}\n`
@@ -86,16 +73,17 @@ export function isFourLetterWord(word: string): boolean {
   return known.has(word)
 }
 
-/** Runs a four-letter word, if `whitelist` permits it (null: all). */
+/** Runs a four-letter word, if `whitelist` permits it (null: all). `work` builds long answers. */
 export function answerWord(
   word: string,
   view: AdminView,
   whitelist: ReadonlySet<string> | null,
+  work: SerialWork,
 ): string | Promise<string> {
   if (whitelist !== null && !whitelist.has(word))
     return `${word} is not executed because it is not in the whitelist.\n`
   const answer = always[word] ?? (view.isServing() ? whileServing[word] : () => notServing)
-  return answer === undefined ? `${word} is not supported by this server.\n` : answer(view)
+  return answer === undefined ? `${word} is not supported by this server.\n` : answer(view, work)
 }
 
 function head(view: AdminView): string {
@@ -154,6 +142,43 @@ function dump(view: AdminView): string {
     text += `0x${formatZxid(id)}:\n${[...paths].map(path => `\t${path}\n`).join('')}`
   const lines = connections.map(c => `\tip: ${c.remoteText} sessionId: 0x${formatZxid(c.sessionId)}\n`)
   return `${text}Connections dump:\nConnections Sets (1)/(${connections.length}):\n${lines.join('')}`
+}
+
+// Clients add watches between the steps, so each list ends at the length that it had when it began.
+
+function* watchesBySession(view: AdminView): Generator<string> {
+  const { data } = view.watches()
+  for (const watcher of data.watchers().take(data.watcherCount)) {
+    yield `${sessionOf(watcher)}\n`
+    const paths = data.pathsOf(watcher)
+    for (const path of paths.keys().take(paths.size)) yield `\t${path}\n`
+  }
+}
+
+function* watchesByPath(view: AdminView): Generator<string> {
+  const { data } = view.watches()
+  for (const path of data.paths().take(data.pathCount)) {
+    yield `${path}\n`
+    for (const watcher of [...data.watchersOf(path)]) yield `\t${sessionOf(watcher)}\n`
+  }
+}
+
+/** Joins lines over several turns, because a server can have millions of watches. Ends with an empty line. */
+function joinInSteps(lines: Generator<string>, work: SerialWork): Promise<string> {
+  const { promise, resolve } = Promise.withResolvers<string>()
+  function* join(): Steps {
+    let text = ''
+    let part: string[] = []
+    for (const line of lines) {
+      if (part.push(line) < linesPerStep) continue
+      text += part.join('')
+      part = []
+      yield
+    }
+    resolve(`${text}${part.join('')}\n`)
+  }
+  work.addSteps(join())
+  return promise
 }
 
 function hexLine(id: bigint): string {

@@ -50,6 +50,7 @@ export class Clients implements ConnectionHost {
   readonly shares: FairShares
   readonly unsent: UnsentBytes
   readonly whenTreeIsWhole: ConnectionHost['whenTreeIsWhole']
+  readonly beforeCostlyRead: () => void
   readonly answerWord: ConnectionHost['answerWord']
   /** @internal */
   readonly failover: ClientFailover
@@ -85,6 +86,7 @@ export class Clients implements ConnectionHost {
     this.tree = database.tree
     this.watches = database.watches
     this.whenTreeIsWhole = listener => database.whenTreeIsWhole(listener)
+    this.beforeCostlyRead = () => database.commits.markLong()
     this.activity = new Activity(database, world.clock, this)
     this.shares = new FairShares(world.clock)
     this.unsent = new UnsentBytes(world.clock, budgets.allUnsentBytes)

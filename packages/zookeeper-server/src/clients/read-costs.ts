@@ -9,6 +9,8 @@ import { fullPageBytes } from './reads.ts'
 const smallReplyBytes = 100
 /** The length that precedes each name or path in a list. */
 const lengthBytes = 4
+/** A child with a shorter name costs as much time as one of this size. */
+const minChildBytes = 32
 /** The activity report is computed for each reader, and costs about as much as a listing of this size. */
 const reportBytes = 128 * 1024
 /** Counting a descendant costs about as much as this many bytes of a listing. */
@@ -63,7 +65,8 @@ export function estimateReplyBytes(
 function listingBytes(tree: DataTree, node: Znode | undefined): number {
   if (node === undefined || node.childCount === 0) return smallReplyBytes
   const [first] = tree.nodes.childrenOf(node)
-  return smallReplyBytes + node.childCount * (lengthBytes + first!.pathBytes - node.pathBytes + 1)
+  const childBytes = Math.max(minChildBytes, lengthBytes + first!.pathBytes - node.pathBytes)
+  return smallReplyBytes + node.childCount * childBytes
 }
 
 function multiReadBytes(tree: DataTree, sessionId: bigint, reader: ByteReader): number {

@@ -88,6 +88,8 @@ export interface RequestHost {
   submit(client: Requester, operation: PendingOperation): void
   /** Call when a write or sync was answered, or its client has disconnected. */
   finished(operation: PendingOperation): void
+  /** Call before a queued read that takes long, so that further commits can wait for the next turn. */
+  beforeCostlyRead(): void
   /** Calls `listener` once the tree is no longer partial, before the next transaction is applied. */
   whenTreeIsWhole(listener: () => void): void
 }
@@ -95,6 +97,7 @@ export interface RequestHost {
 export const requestHeaderBytes = 8
 /** The CPU time for a byte of a listing, which is the most expensive kind of reply. */
 const replyByteMs = 8e-6
+const cheapReplyBytes = 16 * 1024
 const noBody = new Span(Buffer.alloc(0))
 
 /**
@@ -389,7 +392,9 @@ export class Requests {
     if (this.#host.tree.isPartial) return this.#host.whenTreeIsWhole(() => this.#answerInTurn())
     for (let operation = this.#queue.peek(); operation !== undefined; operation = this.#queue.peek()) {
       if (operation.isWaiting) break
-      const expectedBytes = this.#replies.bufferedBytes + this.#shift()
+      const replyBytes = this.#shift()
+      if (replyBytes > cheapReplyBytes) this.#host.beforeCostlyRead()
+      const expectedBytes = this.#replies.bufferedBytes + replyBytes
       if (operation.verdict !== null) this.#answerVerdict(operation, operation.verdict)
       else if (operation.opCode === opCode.sync) this.#answerSync(operation)
       else this.#answerWaitingRead(operation)

@@ -30,8 +30,6 @@ import { expireSessions } from './session-expiry.ts'
 const quotaWarningEveryMs = 1000
 const sequenceWarningEveryMs = 3_600_000
 const maxSequenceWarnings = 1_000
-/** The CPU time for preparing the deletion of one ephemeral znode. */
-const preparationMs = 0.002
 
 /**
  * Makes transactions durable. A leader replicates them to the other servers, and a standalone server only
@@ -193,7 +191,8 @@ export class Ordering extends Serving {
     const steps = this.#preparer.prepareLargeClose(request, this.#wallMs())
     let step = steps.next()
     for (; step.done !== true; step = steps.next()) {
-      chargeWork(this.context.clock, budgets.ephemeralsPerStep * preparationMs)
+      // Preparing a deletion costs half as much as applying it.
+      chargeWork(this.context.clock, budgets.ephemeralStepMs / 2)
       yield
     }
     this.#propose(step.value)

@@ -18,8 +18,6 @@ import type { Watches } from '../tree/watches.ts'
 
 /** A longer request or transaction may be a multi with many operations. */
 export const smallEntryBytes = 1024
-/** The CPU time for deleting one znode. */
-const deletionMs = 0.004
 
 /** A committed transaction, decoded and as it is in the log. */
 export interface Commit {
@@ -66,7 +64,7 @@ export class CommitQueue extends SerialWork {
     for (const path of this.#tree.beginClosing(decoded.header, named, this.#watches)) {
       onDeleting?.(decoded.header.clientId, path)
       if (++deleted % budgets.ephemeralsPerStep !== 0) continue
-      chargeWork(this.#clock, budgets.ephemeralsPerStep * deletionMs)
+      chargeWork(this.#clock, budgets.ephemeralStepMs)
       yield
     }
     complete({ ...commit, decoded: { ...decoded, txn: { type: 'closeSession', paths: null } } })

@@ -44,6 +44,7 @@ interface ClosingSession {
 
 /** A longer list of a closeSession transaction takes too long to index, and may have been cut short. */
 const maxIndexedChars = 2 * 1024 * 1024
+const largeDataBytes = 4 * 1024
 export const configPath = '/zookeeper/config'
 /** In the same order as in Apache's first snapshot. */
 const specialPaths = ['/zookeeper', configPath, quotaRoot] as const
@@ -65,6 +66,8 @@ export class DataTree {
   /** The session that is ending, from `beginClosing` until its transaction is complete. */
   #closing: ClosingSession | null = null
   readonly #digest = new DigestSum()
+  /** During a multi: the large znodes that it has changed. Their digests are computed once, at its end. */
+  #undigested: Set<string> | null = null
   #dataSizeBytes = 0
   /**
    * The original ACL keys of the znodes whose ACL has changed since the current snapshot began; null while no
@@ -154,6 +157,8 @@ export class DataTree {
       case 'multi': {
         // If one operation failed, apply none of them.
         const failed = txn.txns.some(part => part.txn.type === 'error')
+        const undigested = new Set<string>()
+        this.#undigested = undigested
         const parts = txn.txns.map(part => {
           if (part.txn.type === 'error') return { ...nothing, err: part.txn.err }
           if (failed) return nothing
@@ -161,6 +166,11 @@ export class DataTree {
           const stat = applied.node === null ? null : applied.node.stat
           return { ...applied, code: part.code, stat }
         })
+        this.#undigested = null
+        for (const path of undigested) {
+          const node = this.nodes.get(path)
+          if (node !== undefined) this.#digestChanged(node)
+        }
         return { ...nothing, parts }
       }
       case 'closeSession':
@@ -365,6 +375,8 @@ export class DataTree {
 
   #digestChanged(node: Znode, known?: number): void {
     if (!this.#options.digests) return
+    if (this.#undigested !== null && known === undefined && node.dataLength > largeDataBytes)
+      return void this.#undigested.add(node.path)
     const digest = known ?? nodeDigest(node)
     if (digest !== node.digest) {
       this.#digest.add(digest - node.digest)

@@ -13,6 +13,11 @@ export interface DigestedNode {
   writeDigested(into: DataView, at: number): void
   /** `pathCrc` of its path. Paths never change, so it is computed only once. */
   readonly pathCrc: number
+  /**
+   * Caches the CRC of its path and data, if it has this field. A parent's digest changes with each child that a
+   * multi creates, and covers up to 1 MB of data.
+   */
+  dataCrc?: number | null
 }
 
 /** Positions of the fields of a znode's stat in the digest's input, big-endian. */
@@ -65,8 +70,13 @@ export function nodeDigest(node: DigestedNode): number {
   const at = isJoined ? Math.max(0, dataLength) : 0
   if (at > 0) node.copyData(scratch)
   node.writeDigested(view, at)
-  const before = isJoined ? pathCrc : crc32(node.data!, pathCrc)
-  return crc32OfWords(words, at + digestedStatBytes, before)
+  return crc32OfWords(words, at + digestedStatBytes, isJoined ? pathCrc : dataCrcOf(node))
+}
+
+function dataCrcOf(node: DigestedNode): number {
+  const crc = node.dataCrc ?? crc32(node.data!, node.pathCrc)
+  if (node.dataCrc === null) node.dataCrc = crc
+  return crc
 }
 
 /** Writes a time as 64 bits, big-endian. */

@@ -58,6 +58,8 @@ export interface MeasuredQuota {
 export class Quotas {
   readonly #nodes: ZnodeStore
   readonly #limited = new Set<string>()
+  /** Rises whenever the answers of `covering` may have changed. */
+  generation = 0
 
   constructor(nodes: ZnodeStore) {
     this.#nodes = nodes
@@ -89,7 +91,10 @@ export class Quotas {
 
   created(znode: string): void {
     const limited = pathIn(znode, limitsName)
-    if (limited !== null) this.#limited.add(limited)
+    if (limited !== null) {
+      this.#limited.add(limited)
+      this.generation++
+    }
     const measured = pathIn(znode, statsName)
     const node = measured === null ? undefined : this.#nodes.get(znode)
     if (measured !== null && node !== undefined) node.data = usageText(this.#usageBelow(measured))
@@ -97,7 +102,7 @@ export class Quotas {
 
   deleted(znode: string): void {
     const limited = pathIn(znode, limitsName)
-    if (limited !== null) this.#limited.delete(limited)
+    if (limited !== null && this.#limited.delete(limited)) this.generation++
   }
 
   #usageBelow(path: string): { count: number; bytes: number } {
@@ -120,5 +125,6 @@ export class Quotas {
 
   clear(): void {
     this.#limited.clear()
+    this.generation++
   }
 }

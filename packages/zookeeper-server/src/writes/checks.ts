@@ -2,7 +2,7 @@ import { type Acl, errorCode, pathProblem } from '@vivarium/zookeeper-protocol'
 import { isAllowed, storableAcl } from '../access/acl.ts'
 import type { Session, SessionTracker } from '../sessions/session-tracker.ts'
 import type { DataTree } from '../tree/data-tree.ts'
-import { limitsOf, parseQuota, statsOf } from '../tree/quotas.ts'
+import { limitsOf, parseQuota, type Quota, statsOf } from '../tree/quotas.ts'
 import type { PendingChanges } from './pending-changes.ts'
 import type { NodeView } from './pending-znode.ts'
 import { Refusal } from './refusal.ts'
@@ -21,6 +21,8 @@ export class Checks {
   readonly #sessions: SessionTracker
   readonly #pending: PendingChanges
   readonly #options: WriteOptions
+  readonly #parseLimits = rememberingParser()
+  readonly #parseUsage = rememberingParser()
 
   constructor(tree: DataTree, sessions: SessionTracker, pending: PendingChanges, options: WriteOptions) {
     this.#tree = tree
@@ -82,9 +84,9 @@ export class Checks {
     const stats = this.#tree.nodes.get(statsOf(limited))
     // Without usage there is nothing to compare. Apache's servers allow the write, too.
     if (stats === undefined) return
-    const limits = parseQuota(this.#pending.get(limitsOf(limited))?.data ?? null)
-    const usage = parseQuota(stats.data)
-    const growth = this.#pending.growthBelow(limited)
+    const limits = this.#parseLimits(this.#pending.get(limitsOf(limited))?.data ?? null)
+    const usage = this.#parseUsage(stats.data)
+    const growth = this.#pending.growth.of(limited)
     const check = (what: string, more: number, will: number, soft: number, hard: number) => {
       const limit = hard > -1 ? hard : soft
       if (more <= 0 || limit < 0 || will <= limit) return
@@ -96,6 +98,16 @@ export class Checks {
     }
     check('Count', count, usage.count + growth.count + count, limits.count, limits.countHardLimit)
     check('Bytes', bytes, usage.bytes + growth.bytes + bytes, limits.bytes, limits.byteHardLimit)
+  }
+}
+
+/** Returns a `parseQuota` that remembers its last result, because all operations of a multi see the same text. */
+function rememberingParser(): (data: Buffer | null) => Quota {
+  let last = { text: '', quota: parseQuota(null) }
+  return data => {
+    const text = data?.toString('latin1') ?? ''
+    if (text !== last.text) last = { text, quota: parseQuota(data) }
+    return last.quota
   }
 }
 

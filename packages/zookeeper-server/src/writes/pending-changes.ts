@@ -1,6 +1,7 @@
 import { Fifo } from '@vivarium/platform'
 import type { DataTree } from '../tree/data-tree.ts'
 import { DigestSum, nodeDigest, type TreeDigest } from '../tree/digest.ts'
+import { PendingGrowth } from './pending-growth.ts'
 import { type NodeView, PendingZnode } from './pending-znode.ts'
 
 /** How many `PendingZnode` objects are kept for reuse: more than are usually in flight. */
@@ -13,6 +14,7 @@ const keptNodes = 4096
  * valid.
  */
 export class PendingChanges {
+  readonly growth: PendingGrowth
   readonly #tree: DataTree
   /** The newest pending change of each path. */
   readonly #byPath = new Map<string, PendingZnode>()
@@ -29,6 +31,7 @@ export class PendingChanges {
 
   constructor(tree: DataTree, options: { digests: boolean }) {
     this.#tree = tree
+    this.growth = new PendingGrowth(tree.quotas, this.#inOrder)
     this.#digest.value = tree.digest
     this.#digests = options.digests
   }
@@ -62,7 +65,7 @@ export class PendingChanges {
       node.digest = knownDigest ?? nodeDigest(node)
       this.#digest.add(node.digest - (before?.digest ?? 0))
     }
-    this.#record(path, zxid, node)
+    this.#record(path, zxid, before, node)
     if (node.hasOwner) this.#addOwned(path, node.ephemeralOwner)
   }
 
@@ -72,15 +75,18 @@ export class PendingChanges {
     node.isDeleted = true
     this.#digest.add(-before.digest)
     this.#removeOwned(path, before.ephemeralOwner)
-    this.#record(path, zxid, node)
+    this.#record(path, zxid, before, node)
   }
 
-  #record(path: string, zxid: bigint, node: PendingZnode): void {
+  #record(path: string, zxid: bigint, before: NodeView | null, node: PendingZnode): void {
     if (this.#undo !== null && !this.#undo.has(path)) this.#undo.set(path, this.#byPath.get(path))
     node.path = path
     node.zxid = zxid
     this.#byPath.set(path, node)
     this.#inOrder.push(node)
+    node.addedZnodes = (node.isDeleted ? 0 : 1) - (before === null ? 0 : 1)
+    node.addedBytes = Math.max(0, node.dataLength) - Math.max(0, before?.dataLength ?? 0)
+    this.growth.count(node, 1)
   }
 
   /** Paths of the ephemeral znodes that `sessionId` owns once all pending changes are applied. */
@@ -142,19 +148,6 @@ export class PendingChanges {
     return paths
   }
 
-  /** How many znodes and bytes of data the pending changes add to `path` and its descendants. */
-  growthBelow(path: string): { count: number; bytes: number } {
-    const growth = { count: 0, bytes: 0 }
-    for (const [at, pending] of this.#byPath) {
-      if (!at.startsWith(path) || (at.length > path.length && at[path.length] !== '/')) continue
-      const now = this.#tree.nodes.get(at)
-      growth.count += (pending.isDeleted ? 0 : 1) - (now === undefined ? 0 : 1)
-      growth.bytes +=
-        (pending.isDeleted ? 0 : Math.max(0, pending.dataLength)) - Math.max(0, now?.dataLength ?? 0)
-    }
-    return growth
-  }
-
   /** Runs the parts of a multi. If one throws, undoes the pending changes of all parts and rethrows. */
   allOrNothing<T>(parts: () => T): T {
     const digest = this.#digest.value
@@ -169,7 +162,7 @@ export class PendingChanges {
         this.#byPath.set(path, before)
         if (!before.isDeleted && before.hasOwner) this.#addOwned(path, before.ephemeralOwner)
       }
-      while (this.#inOrder.length > length) this.#inOrder.pop()
+      while (this.#inOrder.length > length) this.growth.count(this.#inOrder.pop()!, -1)
       this.#digest.value = digest
       throw error
     } finally {
@@ -183,6 +176,7 @@ export class PendingChanges {
       if (node.zxid > zxid) return
       this.#inOrder.shift()
       this.#forget(node)
+      this.growth.count(node, -1)
       node.clear()
       if (this.#unused.length < keptNodes) this.#unused.push(node)
     }

@@ -31,6 +31,10 @@ export class PendingZnode implements NodeView {
   childCount = 0
   pathCrc = 0
   digest = 0
+  dataCrc: number | null = null
+  /** What this change adds to the usage of a quota. */
+  addedZnodes = 0
+  addedBytes = 0
   /** The stat in the layout of `digested`. */
   readonly #stat = new DataView(new ArrayBuffer(digestedStatBytes))
 
@@ -41,6 +45,7 @@ export class PendingZnode implements NodeView {
     this.acl = node.acl
     this.childCount = node.childCount
     this.pathCrc = node.pathCrc
+    this.dataCrc = node instanceof PendingZnode && node.data === data ? node.dataCrc : null
     node.writeDigested(this.#stat, 0)
   }
 
@@ -58,6 +63,7 @@ export class PendingZnode implements NodeView {
     this.acl = acl
     this.childCount = 0
     this.pathCrc = pathCrcOf(Buffer.from(path))
+    this.dataCrc = null
     const stat = this.#stat
     for (let at = 0; at < digestedStatBytes; at += 4) stat.setInt32(at, 0)
     for (const at of [digested.czxid, digested.mzxid, digested.pzxid]) stat.setBigInt64(at, zxid)

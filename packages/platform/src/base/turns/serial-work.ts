@@ -46,6 +46,12 @@ export class SerialWork {
     else task(argument)
   }
 
+  /** Call before long work in a task that was added as small, so that the next task checks the time. */
+  markLong(): void {
+    this.#timer.elapsedMs()
+    this.#uncheckedTasks = smallTasksPerCheck
+  }
+
   #hasTimeFor(isSmall: boolean): boolean {
     if (isSmall && ++this.#uncheckedTasks < smallTasksPerCheck) return true
     this.#uncheckedTasks = 0
