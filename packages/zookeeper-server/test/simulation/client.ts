@@ -4,6 +4,9 @@ import type { Operation, Sight } from './history.ts'
 
 export const paths = ['/k0', '/k1', '/k2']
 
+/** The ephemeral znodes of a large session, which appear and disappear together. */
+const largeSessionSize = 30
+
 let sessions = 0
 
 /** A client that constantly reads and writes a few znodes, and records the replies. */
@@ -14,17 +17,19 @@ export class SimulatedClient {
   /** Paths of unanswered creates that the session did not see after it had reconnected. */
   readonly missed: string[] = []
   /**
-   * Violated guarantees: a change that was read before its watch event, or a write that replaced another
-   * client's.
+   * Violated guarantees: a change that was read before its watch event, a write that replaced another
+   * client's, a read out of order, or a part of a transaction.
    */
   readonly surprises: string[] = []
   readonly #world: World
   readonly #name: string
   readonly #connect: string
+  readonly #hasLargeSessions: boolean
   #isStopped = false
   #writes = 0
 
-  constructor(name: string, world: World, connect: string) {
+  constructor(name: string, world: World, connect: string, hasLargeSessions = false) {
+    this.#hasLargeSessions = hasLargeSessions
     this.#name = name
     this.#world = world
     this.#connect = connect
@@ -51,15 +56,21 @@ export class SimulatedClient {
       // The zxid that each watched znode had when the watch was set.
       const watched = new Map<string, bigint>()
       await zookeeper.create('/alive/s-', null, { mode: 'ephemeral-sequential' }).catch(ifRefused)
+      if (this.#hasLargeSessions) await this.#enlarge(zookeeper)
       while (!this.#isStopped && (zookeeper.state === 'connecting' || zookeeper.state === 'connected')) {
         await this.#operate(zookeeper, session, watched)
         await new Promise<void>(resolve => clock.after(chance.between(1, 60), resolve))
-        if (chance.happens(0.005)) break
+        if (chance.happens(this.#hasLargeSessions ? 0.03 : 0.005)) break
       }
       // Some clients close their session. The servers must notice the end of the others.
       if (chance.happens(0.5)) await zookeeper.close()
       machine.kill()
     }
+  }
+
+  async #enlarge(zookeeper: ZooKeeper): Promise<void> {
+    const create = { op: 'create', path: '/large/n-', mode: 'ephemeral-sequential' } as const
+    await zookeeper.multi(Array.from({ length: largeSessionSize }, () => create)).catch(ifRefused)
   }
 
   async #operate(zookeeper: ZooKeeper, session: number, watched: Map<string, bigint>): Promise<void> {
@@ -76,7 +87,7 @@ export class SimulatedClient {
     }
     const value = `${this.#name}-${this.#writes++}`
     try {
-      switch (chance.below(9)) {
+      switch (chance.below(10)) {
         case 0:
         case 1: {
           const { mzxid, version } = await zookeeper.setData(path, value)
@@ -134,6 +145,9 @@ export class SimulatedClient {
         case 7:
           await this.#createAndReconnect(zookeeper, `/made/${value}`)
           break
+        case 8:
+          await this.#readBetweenWrites(zookeeper, `/made/${value}`)
+          break
         default:
           this.created.push(
             (await zookeeper.create('/made/n-', value, { mode: 'persistent-sequential' })).path,
@@ -155,6 +169,19 @@ export class SimulatedClient {
     const exists = (await creating) || (await zookeeper.exists(path)) !== null
     if (exists) this.created.push(path)
     else this.missed.push(path)
+  }
+
+  /** Sends two reads between two writes, all at once. */
+  async #readBetweenWrites(zookeeper: ZooKeeper, path: string): Promise<void> {
+    const [, own, { children }] = await Promise.all([
+      zookeeper.create(path),
+      zookeeper.readAtomically([path]),
+      zookeeper.getChildren('/large'),
+      zookeeper.setData(path, 'later'),
+    ])
+    if (own !== null && own[0]?.stat.version !== 0) this.surprises.push(`${path} was read out of order`)
+    if (children.length % largeSessionSize !== 0)
+      this.surprises.push(`${children.length} znodes of large sessions`)
   }
 
   async #look(zookeeper: ZooKeeper, path: string): Promise<Sight> {

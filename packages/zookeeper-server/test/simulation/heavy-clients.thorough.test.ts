@@ -76,6 +76,6 @@ for (const [title, read] of Object.entries(reads)) {
     // One flush for each write would take at least five seconds.
     assert.ok(world.nowMs - startedMs < 2_000, `${world.nowMs - startedMs} ms`)
     assert.equal(site.followers[0]!.server!.clients.queuedReplyBytes, 0)
-    world.checkTurns()
+    world.checkTurns(40)
   })
 }

@@ -152,6 +152,8 @@ export const plantedBugs: Record<string, () => void> = {
     ),
   'lets a resumed session read before its earlier writes': () =>
     replace(ClientConnection.prototype, 'holdRequests', () => () => () => {}),
+  'answers reads in the middle of a session’s end': () =>
+    Object.defineProperty(DataTree.prototype, 'isPartial', { get: () => false, configurable: true }),
   'never expires a session': () => replace(SessionTracker.prototype, 'expire', () => () => []),
   'cuts one transaction too many': () =>
     replace(

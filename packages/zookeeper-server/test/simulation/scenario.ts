@@ -4,6 +4,7 @@ import { ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
 import { clientOn, during } from '../../../test-support/src/simulation/during.ts'
 import { type Ensemble, ensembleOf, type Member } from '../../../test-support/src/simulation/ensemble.ts'
 import { type Fault, faults, healDisks, healNetwork } from '../../../test-support/src/simulation/faults.ts'
+import { budgets } from '../../src/budgets.ts'
 import { Requests } from '../../src/clients/requests.ts'
 import { zxidIn } from '../../src/storage/file-names.ts'
 import { paths, SimulatedClient } from './client.ts'
@@ -38,6 +39,17 @@ const serverFaults = Object.keys(faults) as Fault[]
 /** Timeout for an ensemble to serve all clients again after the last fault. */
 const recoveryMs = 60_000
 
+const realBudgets = { ...budgets }
+/** With these, ordinary replies wait for room, and the end of a large session takes several turns. */
+const tinyBudgets: typeof budgets = {
+  allUnsentBytes: 400,
+  smallReplyBytes: 110,
+  queuedReplyBytes: 150,
+  allQueuedReplyBytes: 400,
+  ephemeralsPerStep: 3,
+  ephemeralStepMs: 10,
+}
+
 const { committed } = Requests.prototype
 /**
  * Fails if a write gets no reply. Its client would only wait until it considers its server dead, and try
@@ -54,7 +66,21 @@ Requests.prototype.committed = function (this: Requests, xid, code, applied, zxi
  * off, and return, as the seed decides. Then all faults end, and every member must have all acknowledged
  * writes in the guaranteed order.
  */
-export async function live(seed: number, { areDisksLying = false }: Faults = {}): Promise<Outcome> {
+export async function live(seed: number, options: Faults = {}): Promise<Outcome> {
+  const hasTinyBudgets = seed % 11 < 3
+  if (hasTinyBudgets) Object.assign(budgets, tinyBudgets)
+  try {
+    return await run(seed, options, hasTinyBudgets)
+  } finally {
+    Object.assign(budgets, realBudgets)
+  }
+}
+
+async function run(
+  seed: number,
+  { areDisksLying = false }: Faults,
+  hasLargeSessions: boolean,
+): Promise<Outcome> {
   if (seed % 53 === 52) {
     const { steps } = await runEmptyMajority(seed, { epochs: seed % 4, foreignZnodes: (seed % 7) * 4 })
     return { steps, events: new Set(), acknowledged: ownZnodes }
@@ -77,7 +103,7 @@ export async function live(seed: number, { areDisksLying = false }: Faults = {})
   const operator = new Operator(world, ensemble, founders, settings, events)
   const clients = Array.from(
     { length: clientCount },
-    (_, i) => new SimulatedClient(`10.0.1.${i + 1}`, world, ensemble.connect),
+    (_, i) => new SimulatedClient(`10.0.1.${i + 1}`, world, ensemble.connect, hasLargeSessions),
   )
   try {
     // With slow disks, there are always many pending writes.
@@ -146,7 +172,7 @@ async function prepare(world: World, ensemble: Ensemble): Promise<void> {
   let isReady = false
   const made = (async () => {
     await zookeeper.connected()
-    for (const path of [...paths, '/made', '/alive']) await zookeeper.create(path)
+    for (const path of [...paths, '/made', '/alive', '/large']) await zookeeper.create(path)
     await zookeeper.close()
     isReady = true
   })()
@@ -322,7 +348,7 @@ function check(members: readonly Member[], clients: readonly SimulatedClient[]):
   assert.deepEqual(
     clients.flatMap(({ surprises }) => surprises),
     [],
-    'a watch is told before what changed is seen, and a conditional write is conditional',
+    'a client has seen a violation of a guarantee',
   )
   for (const { created } of clients)
     for (const path of created) assert.ok(first!.nodes.has(path), `the acknowledged ${path} is lost`)
