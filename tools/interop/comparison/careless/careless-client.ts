@@ -16,6 +16,8 @@ export interface CarelessClient<Stage> {
 /** Servers that a test has started, with a well-behaved client. */
 export interface Observed {
   readonly pids: readonly number[]
+  /** The client port of the server under test. */
+  readonly port: number
   /** Returns the servers' recent warnings, to explain a failure. */
   warnings(): string
   /** Makes one round of the well-behaved client's requests. Rejects if one of them fails. */

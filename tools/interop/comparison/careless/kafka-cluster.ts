@@ -138,6 +138,7 @@ export async function startKafkaCluster(
   )
   return {
     pids: brokers.map(({ pid }) => pid),
+    port: portOf(target),
     warnings: () => lastWarnings(brokers.map(({ output }) => output)),
     behave,
     leadership,

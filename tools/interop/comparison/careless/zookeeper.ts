@@ -32,13 +32,18 @@ export interface Ensemble extends Observed {
 }
 
 /** Starts three servers with the shipped timeouts. Well-behaved clients use the leader and a follower. */
-export async function startEnsemble(stack: AsyncDisposableStack, servers: Servers): Promise<Ensemble> {
+export async function startEnsemble(
+  stack: AsyncDisposableStack,
+  servers: Servers,
+  settings: Record<string, string> = {},
+): Promise<Ensemble> {
   const config = {
     tickTime: 2_000,
     initLimit: 10,
     syncLimit: 5,
     maxClientCnxns: 0,
     maxSessionTimeout: 600_000,
+    ...settings,
   }
   const ensemble = stack.use(await Processes.configure(3, { config }))
   const { ids } = ensemble
@@ -64,6 +69,7 @@ export async function startEnsemble(stack: AsyncDisposableStack, servers: Server
   })
   return {
     pids: ids.map(id => ensemble.pid(id)),
+    port: ensemble.port(leader),
     warnings: () => lastWarnings(ids.map(id => ensemble.output(id))),
     behave: () => Promise.all(neighbours.map(behave)),
     leadership: async () => String(await epochOf(leader)),
