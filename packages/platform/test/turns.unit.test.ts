@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FairShares, SerialWork, Share, type Steps, UnsentBytes } from '../src/base/index.ts'
-import type { Clock, Connection } from '../src/index.ts'
+import type { Clock } from '../src/index.ts'
 
 /** An event loop whose turns the test runs, and whose time passes only when the test says so. */
 class Loop implements Clock {
@@ -158,7 +158,7 @@ function serverWithBound() {
         unsent.wrote(socket, count, sender, forcedBytes)
         return socket
       },
-      share: (body: Buffer) => unsent.writeShared(socket as unknown as Connection, [body], sender),
+      share: (body: Buffer): void => unsent.writeShared(socket, [body], sender),
       wait() {
         unsent.whenRoom(socket, () => {
           socket.isWoken = true

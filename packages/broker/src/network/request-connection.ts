@@ -5,7 +5,6 @@ import {
   encodeResponse,
   errorCode,
   MessageWriter,
-  produce,
   saslAuthenticate,
   saslHandshake,
   UnsupportedVersionError,
@@ -21,13 +20,14 @@ import type { Handler, PipelinedHandler } from '../requests/handler.ts'
 import { BrokerIsolatedError } from '../requests/isolated-handlers.ts'
 import { CloseConnection } from '../requests/late-requests.ts'
 import { isBetweenBrokers } from '../requests/permissions.ts'
-import { guaranteedBytes, ResponseMemory, type ResponseParts } from '../requests/response-memory.ts'
+import { ResponseMemory, type ResponseParts } from '../requests/response-memory.ts'
 import { type Capabilities, versionsToTell } from '../requests/versions.ts'
 import { isUrgent, repeatableKeys, type Workload, workloadOf } from '../requests/workload.ts'
 import type { Client } from '../security/client.ts'
 import { DueResponse, type ServedRequest } from './due-response.ts'
 import { mayPrecedeHang } from './hung-producers.ts'
-import { sendWithStored } from './stored-records.ts'
+import { apiKeyOf, type Frame, isProduce } from './request-frame.ts'
+import { ResponseSender } from './response-sender.ts'
 
 /** Size of waiting requests above which the socket is no longer read. */
 const maxQueuedBytes = 1024 * 1024
@@ -38,21 +38,11 @@ const maxUnsentBytes = 1024 * 1024
 /** The default `request.timeout.ms` of Kafka's clients. A broker is not told the real value. */
 const clientTimeoutMs = 30_000
 
-/** The length and the correlation id, which differ between responses with equal bodies. */
-const headBytes = 8
-
 /** Limit of in-flight requests. Kafka's producers send up to five without waiting for responses. */
 const maxDueResponses = 100
 
 /** Requests that a client may send after its SASL session has expired. */
 const mayRenewLogin: ReadonlySet<number> = new Set([apiVersions.key, saslHandshake.key, saslAuthenticate.key])
-
-interface Frame {
-  receivedMs: number
-  block: Block
-  start: number
-  end: number
-}
 
 /**
  * A client's connection. Consecutive Produce requests are pipelined: they do not wait for each other's writes
@@ -71,6 +61,7 @@ export class RequestConnection {
   readonly #log: Log
   readonly #memory: BlockPool
   readonly #responseMemory: ResponseMemory
+  readonly #sender: ResponseSender
   readonly #receiver: FrameReceiver
   readonly #workload: Workload
   readonly #share = new Share(() => this.#turnCame())
@@ -116,6 +107,7 @@ export class RequestConnection {
     this.#memory = options.memory
     this.#workload = workloadOf(broker)
     this.#responseMemory = new ResponseMemory(options.responseMemory, this.#workload.unsent, connection)
+    this.#sender = new ResponseSender(connection, this.#responseMemory, this.#workload.unsent, this)
     this.#client = options.client
     this.#log = broker.log.named('kafka.network.Processor')
     this.lastActiveMs = broker.clock.monotonicMs()
@@ -419,8 +411,7 @@ export class RequestConnection {
     countAnswer(request, nowMs)
     if (isEncoded && !this.#isClosed && parts !== null && parts.stored.size > 0) {
       this.lastActiveMs = nowMs
-      const sending = sendWithStored(this.#connection, writer.pieces(), parts, this.#broker.clock)
-      return sending.then(() => this.#wrote(writer, parts))
+      return this.#sender.sendStored(writer, parts, this.#broker.clock)
     }
     if (isEncoded) this.#write(writer, parts, nowMs)
     else parts?.release()
@@ -447,39 +438,8 @@ export class RequestConnection {
   #write(writer: MessageWriter, parts: ResponseParts | null, nowMs: number): void {
     if (writer.length === 0 || this.#isClosed) return parts?.release()
     this.lastActiveMs = nowMs
-    const { isForPeer } = this.#responseMemory
-    const isLarge = writer.totalLength > guaranteedBytes
-    if (isLarge && parts === null && !isForPeer && this.#workload.unsent.isScarce) this.#writeShared(writer)
-    else this.#writeOwn(writer, parts)
+    this.#sender.send(writer, parts)
     this.#endIfDone()
-  }
-
-  #writeShared(writer: MessageWriter): void {
-    const [first, ...others] = writer.pieces()
-    const pieces = [first!.subarray(0, headBytes), first!.subarray(headBytes), ...others]
-    const forcedBytes = this.#responseMemory.hasRoomFor(writer.totalLength) ? 0 : writer.totalLength
-    this.#workload.unsent.writeShared(this.#connection, pieces, this, forcedBytes)
-  }
-
-  #writeOwn(writer: MessageWriter, parts: ResponseParts | null): void {
-    const pieces = writer.pieces()
-    const last = pieces.pop()!
-    // A response that consists of a single piece holds copies of its records, so their buffers can be
-    // released at once. The buffers of a large response are kept nevertheless, so that the response counts
-    // against the memory limit until the client has read it.
-    if (pieces.length === 0 && (parts === null || last.length <= guaranteedBytes)) {
-      parts?.release()
-      this.#connection.writeNow(last)
-    } else {
-      for (const piece of pieces) this.#connection.write(piece)
-      this.#connection.write(last, parts === null ? undefined : () => parts.release())
-    }
-    this.#wrote(writer, parts)
-  }
-
-  #wrote({ totalLength }: MessageWriter, parts: ResponseParts | null): void {
-    parts?.endReservation()
-    if (!this.#responseMemory.isForPeer) this.#workload.unsent.wrote(this.#connection, totalLength, this)
   }
 
   evict(reason: string): void {
@@ -549,13 +509,4 @@ function countAnswer(
   nowMs: number,
 ): void {
   times.answered(apiVersion, servedMs - receivedMs, waitedMs, nowMs - receivedMs, nowMs)
-}
-
-/** Returns −1 if the frame is too short to be a request. */
-function apiKeyOf({ block, start, end }: Frame): number {
-  return end - start > 2 ? block.bytes.readInt16BE(start) : -1
-}
-
-function isProduce(frame: Frame): boolean {
-  return apiKeyOf(frame) === produce.key
 }

@@ -32,7 +32,7 @@ export class PendingZnode implements NodeView {
   pathCrc = 0
   digest = 0
   dataCrc: number | null = null
-  /** What this change adds to the usage of a quota. */
+  /** The znodes and bytes that this change adds to the usage of a quota. */
   addedZnodes = 0
   addedBytes = 0
   /** The stat in the layout of `digested`. */

@@ -1,9 +1,12 @@
 import { Fifo } from '../../fifo.ts'
-import type { Connection } from '../../network.ts'
 import type { SharedBuffers } from './shared-buffers.ts'
 
 /** The part of a `Connection` that shows what its peer has not read. */
-export type Socket = Pick<Connection, 'pendingBytes' | 'unwrittenBytes' | 'unacknowledgedBytes'>
+export interface Socket {
+  readonly pendingBytes: number
+  readonly unwrittenBytes?: number
+  readonly unacknowledgedBytes?: number | undefined
+}
 
 /** Asking the kernel costs a system call, so only a socket without other signs of progress is asked, this often. */
 const kernelCheckEveryMs = 500

@@ -17,7 +17,6 @@
  * - Bytes that cannot be postponed, such as watch events, have grown far beyond the bound.
  */
 import type { Clock, Timer } from '../../clock.ts'
-import type { Connection } from '../../network.ts'
 import { Backlog, type Socket } from './backlog.ts'
 import { SharedBuffers } from './shared-buffers.ts'
 
@@ -36,6 +35,11 @@ export interface Sender {
   readonly readTimeoutMs: number
   /** Must destroy the socket. `reason` completes a sentence about the client. */
   evict(reason: string): void
+}
+
+interface WritableSocket extends Socket {
+  readonly isEncrypted?: boolean
+  write(bytes: Uint8Array): unknown
 }
 
 interface Entry {
@@ -98,7 +102,7 @@ export class UnsentBytes {
   }
 
   /** Writes `pieces`, and calls `wrote`. The socket keeps no reference to them. */
-  writeShared(socket: Connection, pieces: readonly Buffer[], sender: Sender, forcedBytes = 0): void {
+  writeShared(socket: WritableSocket, pieces: readonly Buffer[], sender: Sender, forcedBytes = 0): void {
     const shared: Buffer[] = []
     let writtenBytes = 0
     for (const piece of pieces) {
