@@ -26,7 +26,7 @@ export const zookeeper: Breaches = {
       right: 'this.#interrupted.get(id)?.push(connection.holdRequests())',
       wrong: '',
       test: 'zookeeper-server/test/simulation/lost-connections.unit.test.ts',
-      title: 'a local session that moves from the follower to the follower reads',
+      title: 'reads its own pending write',
     },
   ],
   'zookeeper-server/src/quorum/history/history-guard.ts': [
