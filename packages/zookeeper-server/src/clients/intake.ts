@@ -164,7 +164,7 @@ export class Intake {
 
   /** Call when the socket has drained, or when requests were answered. */
   retry(): void {
-    if (this.#obstacle === 'reader' || this.#obstacle === 'writes') this.#queueUp()
+    if (this.#awaitsReading || this.#obstacle === 'writes') this.#queueUp()
   }
 
   /** Removes and returns the waiting requests. */
