@@ -181,3 +181,15 @@ for (const kind of ['consumer', 'queue'])
       assert.deepEqual(events, ['handled', 'closed'])
     }),
   )
+
+test(
+  'a handler that was synchronous for many records can still await close',
+  simulated(async scene => {
+    await scene.topicWith('in', 300)
+    const consumer = new GroupConsumer(scene.cluster, source)
+    await consumer.eachRecord(({ offset }) =>
+      offset === 200 ? scene.sleep(10).then(() => consumer.close()) : null,
+    )
+    assert.deepEqual(await scene.committed('g'), [201])
+  }),
+)

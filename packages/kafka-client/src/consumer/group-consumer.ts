@@ -170,7 +170,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     const call: Processor = (records, attempt) => callbacks.run(() => process(records, attempt))
     const loop = new RecordLoop(this.#context, this.#fetcher, this.#commits, call, { ...options, isSingle })
     this.#loop = loop
-    this.#running = loop.run()
+    this.#running = callbacks.host(() => loop.run())
     try {
       await this.#untilCutOff(this.#running)
       await this.#leaving

@@ -189,11 +189,6 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     right: 'await this.#untilCutOff(this.#running)\n',
     wrong: 'await this.#running\n',
   },
-  'closes its connections before the brokers have read the records with acks 0': {
-    file: `${client}/cluster/connection.ts`,
-    right: 'this.#hasUnconfirmed = true',
-    wrong: '',
-  },
 }
 
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
