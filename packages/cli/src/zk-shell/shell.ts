@@ -97,7 +97,8 @@ export class Shell {
   /** Starts a session without waiting for the connection. */
   connect(): void {
     const { server, sessionTimeoutMs, readOnly, access } = this.#options
-    const zk = new ZooKeeper({ connect: server, sessionTimeoutMs, readOnly, ...access })
+    // The shell prints each change of the state itself, as zkCli.sh does.
+    const zk = new ZooKeeper({ connect: server, sessionTimeoutMs, readOnly, logger: false, ...access })
     let hasConnected = false
     const reportState = (state: State) => {
       if (hasConnected) this.#say(`The session is now in the state ${keeperStates[state]}.`)
