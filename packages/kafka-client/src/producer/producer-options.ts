@@ -25,7 +25,7 @@ export interface ProducerOptions {
   lingerMs?: number
   /**
    * The limit on unacknowledged bytes. While the limit is reached, `send` rejects with a BufferFullError, and
-   * `ready` waits. Default: no limit.
+   * `ready` waits. In a transaction, `send` is never refused, so await `ready` before it. Default: no limit.
    */
   maxBufferedBytes?: number
   /**
