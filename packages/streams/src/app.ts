@@ -15,7 +15,8 @@ import type { ConnectOptions, StartOptions } from './runtime/options.ts'
 import type { Reading } from './start/reading.ts'
 import type { Running } from './start/running.ts'
 import type { StoreSpec } from './state/store-spec.ts'
-import { type SourceTopics, Topology } from './topology.ts'
+import type { SourceTopics } from './step.ts'
+import { Topology } from './topology.ts'
 
 /** Describes the topology of a stream application. `start` runs it; `testDriver` tests it without brokers. */
 export class App {

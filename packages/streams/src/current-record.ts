@@ -1,5 +1,5 @@
 import type { Header } from '@vivarium/kafka-client'
-import type { MutableRecordInfo, OriginalRecord } from './task-context.ts'
+import type { MutableRecordInfo, OriginalRecord } from './record-info.ts'
 
 /** A record as it was fetched: key and value are in `buffer`. A start of −1 means null. */
 export interface RawRecord {

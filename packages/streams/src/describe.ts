@@ -1,4 +1,5 @@
-import type { Node, Topology } from './topology.ts'
+import type { Node } from './step.ts'
+import type { Topology } from './topology.ts'
 
 export interface DescribedStep {
   readonly name: string

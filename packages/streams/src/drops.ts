@@ -1,4 +1,4 @@
-import type { RecordInfo } from './task-context.ts'
+import type { RecordInfo } from './record-info.ts'
 
 export const dropReasons = ['late', 'future', 'no-key', 'no-value'] as const
 export type DropReason = (typeof dropReasons)[number]

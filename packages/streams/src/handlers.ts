@@ -1,5 +1,5 @@
 // Connects the handlers of a task's steps.
-import { type Handler, outdated } from './topology.ts'
+import { type Handler, outdated } from './step.ts'
 
 export function onlyLatest(handler: Handler): Handler {
   return (key, value, old) => {

@@ -67,6 +67,7 @@ export type { Page, PageOptions } from './queries/pages.ts'
 export type { ReadRange, TableReader } from './queries/reader.ts'
 export type { RemoteTable, StaleOptions } from './queries/remote.ts'
 export { RecordError } from './record-error.ts'
+export type { OriginalRecord, RecordInfo } from './record-info.ts'
 export type {
   ConnectOptions,
   ErrorAction,
@@ -78,9 +79,9 @@ export type {
 export type { Staleness } from './runtime/state-reader.ts'
 export type { Reading } from './start/reading.ts'
 export type { Running, TaskStatus } from './start/running.ts'
-export type { OriginalRecord, RecordInfo } from './task-context.ts'
+export type { Node } from './step.ts'
 export { type DrivenRecord, type TestDriver, testDriver } from './test-driver.ts'
-export type { Node, SubTopology, Topology } from './topology.ts'
+export type { SubTopology, Topology } from './topology.ts'
 export {
   type FixedWindowSpec,
   hopping,

@@ -1,5 +1,5 @@
 import { messageWithCauses } from '@vivarium/kafka-client/internal'
-import type { OriginalRecord } from './task-context.ts'
+import type { OriginalRecord } from './record-info.ts'
 
 /** The result of a record cannot be written to its topic. */
 export class UnwritableError extends Error {

@@ -1,6 +1,6 @@
 import { type DropReason, dropWarning, jumpWarning, suspiciousAheadMs } from './drops.ts'
-import type { RecordInfo, TaskContext } from './task-context.ts'
-import type { Node } from './topology.ts'
+import type { RecordInfo } from './record-info.ts'
+import type { Node, TaskContext } from './step.ts'
 import type { TaskWatermarks } from './watermarks/task-watermarks.ts'
 
 /** A warning of the same kind is not repeated within this time. */

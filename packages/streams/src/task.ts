@@ -14,18 +14,19 @@ import {
 import { eventTime, rawEventTime } from './event-time.ts'
 import { onlyLatest, toAll } from './handlers.ts'
 import { RecordError } from './record-error.ts'
+import type { KeptRecord, MutableRecordInfo } from './record-info.ts'
 import type { Mark, TaskEngine } from './state/engine.ts'
 import type { Id } from './state/ids.ts'
 import { StateStore } from './state/state-store.ts'
 import type { StoreSpec } from './state/store-spec.ts'
-import type { KeptRecord, MutableRecordInfo, Partitioning, TaskContext, Timer } from './task-context.ts'
+import type { Handler, Node, Partitioning, SourceTopics, TaskContext, Timer, View } from './step.ts'
 import { TaskWarnings } from './task-warnings.ts'
-import type { Handler, Node, SourceTopics, View } from './topology.ts'
 import { timeDomainsOf } from './watermarks/domains.ts'
+import type { Held } from './watermarks/held.ts'
 import { Present } from './watermarks/present.ts'
 import type { Probe } from './watermarks/probe.ts'
 import type { StepClock } from './watermarks/step-clock.ts'
-import { type Held, TaskWatermarks, type TimeInput, type TimeSetup } from './watermarks/task-watermarks.ts'
+import { TaskWatermarks, type TimeInput, type TimeSetup } from './watermarks/task-watermarks.ts'
 
 export type { RawRecord }
 

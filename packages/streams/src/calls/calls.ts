@@ -1,6 +1,6 @@
 import { CircuitBreaker } from '@vivarium/kafka-client/internal'
 import { Fifo } from '@vivarium/platform'
-import type { KeptRecord, RecordInfo } from '../task-context.ts'
+import type { KeptRecord, RecordInfo } from '../record-info.ts'
 import { Caller, type CallTimers } from './caller.ts'
 import { idOfKey } from './key-id.ts'
 import { type CallLimits, maxCallsPerKey } from './limits.ts'

@@ -4,7 +4,7 @@ import { optional } from '../operators/history.ts'
 import type { TableAhead } from '../operators/table-join.ts'
 import { withWaiting } from '../operators/waiting.ts'
 import { cloned } from '../serdes/cloned.ts'
-import type { Node, Operator } from '../topology.ts'
+import type { Node, Operator } from '../step.ts'
 import { isRepartitioned } from '../watermarks/domains.ts'
 import { enableSendingOldValues, type Flow, plainText } from './builder.ts'
 

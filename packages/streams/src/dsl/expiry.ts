@@ -1,7 +1,7 @@
 import { type Duration, toMs } from '../duration.ts'
 import { bytes, type Format } from '../formats.ts'
 import { withExpiry } from '../operators/expiry.ts'
-import type { Operator } from '../topology.ts'
+import type { Operator } from '../step.ts'
 import type { Flow } from './builder.ts'
 import { inEventOrder } from './event-order.ts'
 

@@ -1,5 +1,5 @@
 import { lateRecords } from '../operators/late.ts'
-import type { Node } from '../topology.ts'
+import type { Node } from '../step.ts'
 import { checkArguments } from './arguments.ts'
 import { type Flow, plainText } from './builder.ts'
 import type { Stream } from './stream.ts'

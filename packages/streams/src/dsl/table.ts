@@ -14,7 +14,7 @@ import { heldFormat, suppress } from '../operators/suppress.ts'
 import { tableFilter, tableMap, tableStore, toStream } from '../operators/table.ts'
 import { joinTables } from '../operators/table-join.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
-import type { Node, Operator } from '../topology.ts'
+import type { Node, Operator } from '../step.ts'
 import { checkArguments } from './arguments.ts'
 import {
   type Builder,

@@ -1,7 +1,6 @@
 import { idMaker } from '../state/rows.ts'
 import type { StatisticName, StoreSpec } from '../state/store-spec.ts'
-import type { TaskContext } from '../task-context.ts'
-import type { Operator } from '../topology.ts'
+import type { Operator, TaskContext } from '../step.ts'
 import { forwardAt, sharedRows, storeView } from './table.ts'
 
 /** Functions that combine values into an aggregate. They must not mutate their arguments. */

@@ -1,7 +1,7 @@
 import { types } from 'node:util'
 import type { CalledRecord, Calls } from '../calls/calls.ts'
 import { type CallLimits, limitsOf } from '../calls/limits.ts'
-import type { Operator } from '../topology.ts'
+import type { Operator } from '../step.ts'
 import type { Callback } from './stateless.ts'
 
 /** Replaces each value with the result of an asynchronous call. */

@@ -1,5 +1,5 @@
 import type { Format } from '../formats.ts'
-import type { Operator } from '../topology.ts'
+import type { Operator } from '../step.ts'
 import type { Callback } from './stateless.ts'
 
 /** A new row and the one that it replaces. */

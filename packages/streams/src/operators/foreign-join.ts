@@ -3,7 +3,7 @@ import type { Format } from '../formats.ts'
 import { bytesOf, type Id, idOf, timeId } from '../state/ids.ts'
 import { timestamped } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
-import type { Operator, Row } from '../topology.ts'
+import type { Operator, Row } from '../step.ts'
 
 // A foreign-key join exchanges two kinds of message. Each left row subscribes to the right row that its
 // foreign key names, by sending a subscription to that right row's partition. When a right row changes, a

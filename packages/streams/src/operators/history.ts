@@ -3,8 +3,7 @@ import type { Id } from '../state/ids.ts'
 import { idMaker, type Rows } from '../state/rows.ts'
 import { firstFrom, type Item, SeriesStore } from '../state/series.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
-import type { TaskContext } from '../task-context.ts'
-import { type Operator, outdated, type Row } from '../topology.ts'
+import { type Operator, outdated, type Row, type TaskContext } from '../step.ts'
 import { sharedRows } from './table.ts'
 
 interface Specs {

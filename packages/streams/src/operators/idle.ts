@@ -1,5 +1,4 @@
-import type { TaskContext } from '../task-context.ts'
-import type { Node } from '../topology.ts'
+import type { Node, TaskContext } from '../step.ts'
 
 /** The longer the silence lasts, the less often a step asks upstream, but at least this often. */
 const maxProbeIntervalMs = 10_000

@@ -7,8 +7,7 @@
  * The notes only serve warnings, so they are limited in number and are not stored.
  */
 import type { Id } from '../state/ids.ts'
-import type { TaskContext } from '../task-context.ts'
-import type { Node, Row } from '../topology.ts'
+import type { Node, Row, TaskContext } from '../step.ts'
 import type { StepClock } from '../watermarks/step-clock.ts'
 
 /** A stream is live while it is at most this far behind the wall clock. */

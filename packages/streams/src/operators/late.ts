@@ -1,4 +1,4 @@
-import type { Operator } from '../topology.ts'
+import type { Operator } from '../step.ts'
 
 /** Forwards the records of some `inputs` that the step before it drops as late. Ignores that step's results. */
 export function lateRecords(inputs: readonly number[]): Operator {

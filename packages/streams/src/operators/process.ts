@@ -1,6 +1,6 @@
+import type { RecordInfo } from '../record-info.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
-import type { RecordInfo } from '../task-context.ts'
-import type { Operator } from '../topology.ts'
+import type { Operator } from '../step.ts'
 import { type AnyStores, type OpenStores, openStore } from './processor-stores.ts'
 
 export interface ProcessorContext<S extends AnyStores> {

@@ -1,6 +1,6 @@
 import { firstFrom, type Item } from '../state/series.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
-import type { Operator } from '../topology.ts'
+import type { Operator } from '../step.ts'
 import type { WindowSpec } from '../windows.ts'
 import { type Folding, foldingIn } from './aggregate.ts'
 import { type Bounds, KeyedWindows, windowView } from './keyed-windows.ts'

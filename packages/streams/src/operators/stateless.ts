@@ -1,8 +1,8 @@
 import type { Header } from '@vivarium/kafka-client'
 import type { Format, WriteFormat } from '../formats.ts'
 import { UnwritableError } from '../record-error.ts'
-import type { RecordInfo } from '../task-context.ts'
-import type { Operator, SourceTopics } from '../topology.ts'
+import type { RecordInfo } from '../record-info.ts'
+import type { Operator, SourceTopics } from '../step.ts'
 
 // Stateless steps. They call the user's functions with (value, key, record).
 

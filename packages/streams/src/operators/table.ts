@@ -1,8 +1,7 @@
 import { hasValidator } from '@vivarium/kafka-client/internal'
 import { idMaker, Rows } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
-import type { TaskContext } from '../task-context.ts'
-import { type Handler, type Operator, outdated, type View } from '../topology.ts'
+import { type Handler, type Operator, outdated, type TaskContext, type View } from '../step.ts'
 import { type Callback, holds } from './stateless.ts'
 
 /** Forwards a result with its own timestamp. */

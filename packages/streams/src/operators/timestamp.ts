@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import type { Operator } from '../topology.ts'
+import type { Operator } from '../step.ts'
 import type { Callback } from './stateless.ts'
 import { forwardAt } from './table.ts'
 

@@ -16,15 +16,15 @@
 import { deserialize, serialize } from 'node:v8'
 import { Fifo } from '@vivarium/platform'
 import type { Format } from '../formats.ts'
+import type { KeptRecord } from '../record-info.ts'
 import { type Id, timeId, timeOf } from '../state/ids.ts'
 import { timestamped } from '../state/rows.ts'
 import type { StateStore } from '../state/state-store.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
-import type { KeptRecord, TaskContext } from '../task-context.ts'
-import type { Handler, Node, Operator } from '../topology.ts'
+import type { Handler, Node, Operator, TaskContext } from '../step.ts'
 import { CallBarrier } from '../watermarks/call-barrier.ts'
+import type { Held } from '../watermarks/held.ts'
 import type { Probe } from '../watermarks/probe.ts'
-import type { Held } from '../watermarks/task-watermarks.ts'
 import { DueQueue } from './due-queue.ts'
 
 export interface Waiting {

@@ -8,7 +8,7 @@ import {
   TransactionalProducer,
 } from '@vivarium/kafka-client'
 import { commitOffsets, partitionOf } from '@vivarium/kafka-client/internal'
-import type { Partitioning } from '../task-context.ts'
+import type { Partitioning } from '../step.ts'
 import { changeKinds } from './changelog-writer.ts'
 import type { Outbox, RunningTask, Send } from './running-task.ts'
 

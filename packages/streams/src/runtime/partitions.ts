@@ -1,6 +1,7 @@
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { StoreSpec } from '../state/store-spec.ts'
-import type { Node, SubTopology, Topology } from '../topology.ts'
+import type { Node } from '../step.ts'
+import type { SubTopology, Topology } from '../topology.ts'
 
 /** A topology cannot run with the existing topics. */
 export class TopologyError extends Error {

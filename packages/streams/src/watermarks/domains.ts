@@ -27,7 +27,7 @@
  * This file decides which sources affect which steps. `task-watermarks.ts` computes watermarks within a task,
  * `reports.ts` combines those of several tasks, and `runtime/watermark-exchange.ts` talks to the brokers.
  */
-import type { Node } from '../topology.ts'
+import type { Node } from '../step.ts'
 
 /**
  * Steps that follow the same sources. Each domain has its own watermarks, so that a topic which is ahead

@@ -1,5 +1,5 @@
 // Tasks report their progress in event time as notes, which are committed with offsets.
-import type { Node } from '../topology.ts'
+import type { Node } from '../step.ts'
 import type { TimeDomain } from './domains.ts'
 import type { Jump } from './source-time.ts'
 

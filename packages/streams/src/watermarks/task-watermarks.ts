@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import { maxClockSkewMs } from '../drops.ts'
-import type { Node } from '../topology.ts'
+import type { Node } from '../step.ts'
 import { CallBarrier, type Pending } from './call-barrier.ts'
 import { joinedWindowsOf, type TimeDomain, timeInputsOf } from './domains.ts'
+import type { Held } from './held.ts'
 import type { Present } from './present.ts'
 import { Probe } from './probe.ts'
 import { jumpNotes, reportNotes } from './reports.ts'
@@ -41,18 +42,6 @@ export interface TimeHost {
   /** A replayed record that is further ahead of its partition advances the watermark only if others follow it. */
   readonly maxAheadMs: number
   note(name: string): { value: number }
-}
-
-/** The records that wait in front of a step. */
-export interface Held extends Pending {
-  /** If they are sorted by time, the timestamp of the first one. */
-  readonly earliestMs: number
-  /** @internal The records that are ahead of the clock, if they wait apart. `begun` and `count` then leave them out. */
-  readonly ahead?: Pending
-  /** Finds out which records need not wait any longer. Call it regularly. */
-  poll(): void
-  /** Hands the first such record to the step, and returns whether there was one. */
-  releaseNext(): boolean
 }
 
 type Gauge = () => number

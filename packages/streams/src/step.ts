@@ -1,44 +1,102 @@
+// The contract between a step and the task that runs it. These types refer to each other, so they share a file.
 import type { Header } from '@vivarium/kafka-client'
 import type { Calls } from './calls/calls.ts'
 import type { CallLimits } from './calls/limits.ts'
+import type { AnyTimeOf } from './event-time.ts'
+import type { Format } from './formats.ts'
+import type { KeptRecord, MutableRecordInfo } from './record-info.ts'
 import type { StateStore } from './state/state-store.ts'
 import type { StoreSpec } from './state/store-spec.ts'
-import type { Handler, Node, View } from './topology.ts'
+import type { Held } from './watermarks/held.ts'
 import type { Probe } from './watermarks/probe.ts'
 import type { StepClock } from './watermarks/step-clock.ts'
-import type { Held } from './watermarks/task-watermarks.ts'
 
 /**
- * Metadata of the current record. The same object is reused for all records: copy the fields that you want to
- * keep.
+ * Processes one record. For a table, `old` is the value that `value` replaces, and is provided only if a
+ * downstream step needs it. null means that there is no value.
  */
-export interface RecordInfo {
-  readonly topic: string
-  readonly partition: number
-  readonly offset: number
+export type Handler = (key: unknown, value: unknown, old: unknown) => void
+
+/** A row of a table, with the time of its last change. */
+export interface Row {
+  readonly value: unknown
   readonly timestampMs: number
-  readonly headers: readonly Header[]
 }
 
-/** A record as it was fetched. */
-export interface OriginalRecord extends RecordInfo {
-  readonly key: Uint8Array | null
-  readonly value: Uint8Array | null
+/**
+ * Looks up a table's row, for steps that join with the table. Returns the current row or, if the table is
+ * versioned, the row as of `atMs`.
+ */
+export type View = (key: unknown, atMs?: number) => Row | null
+
+/** Marks an out-of-order update of a versioned table. Passed in place of the old value. */
+export const outdated: unique symbol = Symbol('outdated')
+
+/** The work of a node. Each task builds its own handlers from this description. */
+export interface Operator {
+  readonly type: string
+  readonly stores?: readonly StoreSpec[]
+  /** Present only in steps that make asynchronous calls. */
+  readonly calls?: CallLimits
+  /** Whether it forwards changes that are `outdated`. */
+  readonly keepsHistory?: boolean
+  /** Whether it accepts such changes. */
+  readonly takesOutdated?: boolean
+  /**
+   * Set if the step has a clock that follows the watermark. `delays` means that the clock also triggers
+   * results.
+   * @internal
+   */
+  readonly time?: 'follows' | 'delays'
+  /** @internal The note that stores the clock, if the step uses the note `NAME time` for something else. */
+  readonly clockNote?: string
+  /** @internal Whether the second input is a table whose updates cause no results. */
+  readonly looksUpTable?: boolean
+  /** @internal Whether the clock deletes rows, and must therefore wait for the streams that look them up. */
+  readonly expiresRows?: boolean
+  /** @internal Whether both inputs are tables, and an update of one looks up the row of the other. */
+  readonly joinsTables?: boolean
+  /** @internal Whether a record is forwarded only when its asynchronous call has finished. */
+  readonly awaitsCalls?: boolean
+  /** @internal What the records of the first input wait for. `operators/waiting.ts` explains it. */
+  readonly waitsFor?: 'table' | 'earlier records'
+  /** @internal Whether the wall clock advances the step's time while it has no input. */
+  readonly hasIdle?: boolean
+  /** A handler for each input, in their order. Results given to `next` go to all child nodes. */
+  build(task: TaskContext, next: Handler, node: Node): readonly Handler[]
+  /** Only for tables. */
+  view?(task: TaskContext, node: Node): View
 }
 
-/** A copy of a record's metadata, for steps that need it later. */
-export interface KeptRecord {
-  readonly info: RecordInfo
-  readonly origin: OriginalRecord
+export interface SourceTopics {
+  /** Topics that match a pattern can change while an application runs. */
+  topics: readonly string[]
+  readonly pattern?: RegExp
+  readonly key: Format<unknown>
+  readonly value: Format<unknown>
+  /** The timestamp extractor, for topics whose values contain their time. */
+  readonly timeOf?: (topic: string) => AnyTimeOf | undefined
+  /** Whether an application ignores the records of a topic that are older than its first start. */
+  readonly startsAtLatest?: (topic: string) => boolean
+  /** Set for internal topics of the application. */
+  readonly internal: { readonly partitions: number | null } | null
+  /** Whether every instance reads the whole topic before processing starts. */
+  readonly isGlobal: boolean
 }
 
-/** `RecordInfo` for operators, which set the timestamps of their results. */
-export interface MutableRecordInfo extends RecordInfo {
-  topic: string
-  partition: number
-  offset: number
-  timestampMs: number
-  headers: readonly Header[]
+/** One step of a topology. */
+export interface Node {
+  readonly id: number
+  /** The name given to a stateful step; for others, the type with a number. */
+  readonly name: string
+  readonly inputs: readonly Node[]
+  operator: Operator
+  /** Only for sources. */
+  readonly source: SourceTopics | null
+  /** Topic written to, or null if it is chosen for each record. Only for sinks. */
+  readonly sink: { readonly topic: string | null } | null
+  /** Tables send old values only if a downstream step needs them. */
+  sendsOld: boolean
 }
 
 /**
