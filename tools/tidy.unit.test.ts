@@ -180,7 +180,7 @@ test('tests of several packages share code through test-support', () => {
 
 /**
  * In these packages, not even types refer to each other in a cycle. Elsewhere some must, as a stream and a
- * table do.
+ * table do. In `streams`, only the folder `dsl` may have such cycles.
  */
 const withoutTypeCycles = [
   'broker',
@@ -199,7 +199,9 @@ test('there are no import cycles', () => {
     assert.notEqual(isDone.get(path), false, [...way.slice(way.indexOf(path)), path].join(' → '))
     if (isDone.has(path) || !textOf.has(path)) return
     isDone.set(path, false)
-    const imported = importsOf(path, { withTypes: withoutTypeCycles.includes(packageOf(path)) })
+    const isStreamsEngine = packageOf(path) === 'streams' && !path.includes('/dsl/')
+    const withTypes = withoutTypeCycles.includes(packageOf(path)) || isStreamsEngine
+    const imported = importsOf(path, { withTypes })
     for (const name of imported.filter(one => one.startsWith('.')))
       visit(join(dirname(path), name), [...way, path])
     isDone.set(path, true)

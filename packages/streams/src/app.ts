@@ -44,7 +44,8 @@ export class App {
 
   /**
    * Reads all topics whose names match a pattern, including topics that are created later. Topics that the
-   * application already reads by name are excluded.
+   * application already reads by name are excluded, and so are its internal topics: those whose names begin with its
+   * id and end in `-changelog`, `-repartition` or the suffixes of a foreign-key join.
    *
    * @example const orders = shop.streamMatching(/^orders-/, { value: json<Order>() })
    */

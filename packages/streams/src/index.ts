@@ -4,6 +4,7 @@ export type { CallOptions } from './calls/limits.ts'
 export { asMermaid, asText, type DescribedStep, type DescribedTopology, describe } from './describe.ts'
 export type { CommitReport, TaskProgress, TaskWatermark } from './diagnostics.ts'
 export type { Cogrouped, CogroupedSessions, CogroupedWindows } from './dsl/cogrouped.ts'
+export type { TableJoinOptions } from './dsl/event-order.ts'
 export type { ExpiryOptions } from './dsl/expiry.ts'
 export type {
   Aggregation,

@@ -1,4 +1,5 @@
 import type { Header } from '@vivarium/kafka-client'
+import type { SourcePosition } from './source-position.ts'
 
 /**
  * Metadata of the current record. The same object is reused for all records: copy the fields that you want to
@@ -22,6 +23,8 @@ export interface OriginalRecord extends RecordInfo {
 export interface KeptRecord {
   readonly info: RecordInfo
   readonly origin: OriginalRecord
+  /** @internal */
+  readonly sourcePosition?: SourcePosition | null
 }
 
 /** `RecordInfo` for operators, which set the timestamps of their results. */
@@ -31,4 +34,6 @@ export interface MutableRecordInfo extends RecordInfo {
   offset: number
   timestampMs: number
   headers: readonly Header[]
+  /** @internal Null if no step needs it, or if an earlier release has repartitioned the record. */
+  sourcePosition: SourcePosition | null
 }

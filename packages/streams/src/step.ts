@@ -62,6 +62,10 @@ export interface Operator {
   readonly waitsFor?: 'table' | 'earlier records'
   /** @internal Whether the wall clock advances the step's time while it has no input. */
   readonly hasIdle?: boolean
+  /** @internal Earlier nodes whose results the step also gets. Their handlers follow those of the inputs. */
+  readonly watches?: readonly Node[]
+  /** @internal Whether the step must know the source position of its records, also behind a repartition. */
+  readonly usesSourcePositions?: boolean
   /** A handler for each input, in their order. Results given to `next` go to all child nodes. */
   build(task: TaskContext, next: Handler, node: Node): readonly Handler[]
   /** Only for tables. */
@@ -136,7 +140,7 @@ export interface TaskContext {
     timestampMs?: number,
     headers?: readonly Header[],
   ): void
-  /** Returns a copy of the current values of `at`. */
+  /** Returns a copy of the current values of `at`. Its `origin` is the same object for all steps of one record. */
   keep(): KeptRecord
   /** Creates a queue for asynchronous calls. */
   calls(limits: CallLimits, step: string): Calls

@@ -15,13 +15,14 @@ import { eventTime, rawEventTime } from './event-time.ts'
 import { onlyLatest, toAll } from './handlers.ts'
 import { RecordError } from './record-error.ts'
 import type { KeptRecord, MutableRecordInfo } from './record-info.ts'
+import { duePosition, positionAt, positionIn, withPosition } from './source-position.ts'
 import type { Mark, TaskEngine } from './state/engine.ts'
 import type { Id } from './state/ids.ts'
 import { StateStore } from './state/state-store.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import type { Handler, Node, Partitioning, SourceTopics, TaskContext, Timer, View } from './step.ts'
 import { TaskWarnings } from './task-warnings.ts'
-import { timeDomainsOf } from './watermarks/domains.ts'
+import { timeDomainsOf, tracedTopicsOf } from './watermarks/domains.ts'
 import type { Held } from './watermarks/held.ts'
 import { Present } from './watermarks/present.ts'
 import type { Probe } from './watermarks/probe.ts'
@@ -104,6 +105,10 @@ export class Task implements TaskContext {
   readonly #rooms: Held[] = []
   /** The repartition topics through which records reach steps that depend on time. */
   readonly #timedTopics: ReadonlySet<string | null>
+  /** The repartition topics whose records carry their source positions. */
+  readonly #tracedTopics: ReadonlySet<string>
+  /** Whether a step of the task needs the source positions, or passes them on. */
+  readonly #isTracing: boolean
   readonly #host: TaskHost
   readonly #engine: TaskEngine
   readonly stores = new Map<string, StateStore>()
@@ -138,6 +143,10 @@ export class Task implements TaskContext {
       note: name => this.note(name),
     })
     this.#timedTopics = new Set(time.domains.flatMap(({ writers }) => writers.map(({ sink }) => sink!.topic)))
+    this.#tracedTopics = tracedTopicsOf(time.domains)
+    this.#isTracing = nodes.some(
+      ({ operator, sink }) => operator.usesSourcePositions || this.#tracedTopics.has(sink?.topic ?? ''),
+    )
     this.#build(nodes)
     // The counters of dropped records are stored as notes in the offset metadata. A commit includes only the
     // notes that have been loaded, so load every counter now.
@@ -157,8 +166,10 @@ export class Task implements TaskContext {
     const handlers = new Map<Node, readonly Handler[]>()
     const hasHistory = nodes.some(({ operator }) => operator.keepsHistory)
     for (const node of nodes.toReversed()) {
-      const targets = nodes.flatMap(({ inputs }, i) =>
-        inputs.flatMap((input, port) => (input === node ? [handlers.get(nodes[i]!)![port]!] : [])),
+      const targets = nodes.flatMap(({ inputs, operator: { watches = [] } }, i) =>
+        [...inputs, ...watches].flatMap((input, port) =>
+          input === node ? [handlers.get(nodes[i]!)![port]!] : [],
+        ),
       )
       const built = node.operator.build(this, toAll(targets), node)
       handlers.set(node, hasHistory && !node.operator.takesOutdated ? built.map(onlyLatest) : built)
@@ -196,6 +207,10 @@ export class Task implements TaskContext {
     at.offset = record.offset
     at.timestampMs = record.timestampMs
     at.record = record
+    if (this.#isTracing)
+      at.sourcePosition = source.internal
+        ? positionIn(record.headers)
+        : positionAt(topic, partition, record.offset)
     this.processed++
     const timeOf = source.timeOf?.(topic)
     let key: unknown = null
@@ -286,13 +301,14 @@ export class Task implements TaskContext {
     this.#settle()
   }
 
-  #makeCurrent({ info, origin }: KeptRecord): void {
+  #makeCurrent({ info, origin, sourcePosition = null }: KeptRecord): void {
     const at = this.#at
     at.topic = info.topic
     at.partition = info.partition
     at.offset = info.offset
     at.timestampMs = info.timestampMs
     at.record = origin
+    at.sourcePosition = sourcePosition
     this.inputTimeMs = info.timestampMs
     this.#isDoubtful = this.watermarks.resumeRecord(origin)
   }
@@ -399,6 +415,7 @@ export class Task implements TaskContext {
     )
     this.#at.timestampMs = timer.by === 'stream-time' ? nowMs : Math.max(0, this.streamTimeMs, ...watermarks)
     this.#at.record = null
+    this.#at.sourcePosition = duePosition(this.partition)
     try {
       timer.run(nowMs)
     } catch (error) {
@@ -426,14 +443,18 @@ export class Task implements TaskContext {
   ): void {
     if (this.#isDoubtful && value !== null && this.#timedTopics.has(topic)) this.watermarks.countRecord()
     this.sent++
-    this.#host.send(topic, partitioning, key, value, timestampMs, headers)
+    const { sourcePosition } = this.#at
+    const isTraced = sourcePosition !== null && this.#tracedTopics.has(topic)
+    const written = isTraced ? withPosition(headers, sourcePosition) : headers
+    this.#host.send(topic, partitioning, key, value, timestampMs, written)
   }
 
   keep(): KeptRecord {
-    const { topic, partition, offset, timestampMs, headers, origin } = this.#at
+    const { topic, partition, offset, timestampMs, headers, origin, sourcePosition } = this.#at
+    this.#at.record = origin
     if (this.#isDoubtful) this.watermarks.suspendRecord(origin)
     else this.watermarks.countRecord()
-    return { info: { topic, partition, offset, timestampMs, headers }, origin }
+    return { info: { topic, partition, offset, timestampMs, headers }, origin, sourcePosition }
   }
 
   calls(limits: CallLimits, step: string): Calls {

@@ -41,6 +41,7 @@ export class TestDriver {
   readonly #offsets = new Map<string, number>()
   readonly #queue = new Fifo<{ topic: string; sent: Sent }>()
   #nowMs: number
+  #highestTicket = -1
 
   constructor(application: App, options: { startMs?: number } = {}) {
     this.#nowMs = options.startMs ?? 0
@@ -226,12 +227,12 @@ export class TestDriver {
   /** Call it when all inputs have caught up. Returns whether a watermark or a record has moved. */
   #exchangeWatermarks(): boolean {
     for (const { task } of this.#tasks) task.followWatermarks()
+    let hasAdvanced = this.#drawTickets()
     const reportsOf = (node: Node) =>
       this.#tasks.flatMap(({ task, nodes }, sub) =>
         nodes.includes(node) ? [{ task: `${sub}_0`, notes: task.watermarks.report() }] : [],
       )
     const progress = new Map(this.#domains.map(domain => [domain, new DomainProgress(domain, reportsOf)]))
-    let hasAdvanced = false
     for (const { task } of this.#tasks) {
       for (const input of task.watermarks.inputs) {
         const { timeMs } = progress.get(input.domain)!.targetOf(input.node, true)
@@ -241,6 +242,15 @@ export class TestDriver {
       if (task.release(Number.POSITIVE_INFINITY) > 0) hasAdvanced = true
     }
     return hasAdvanced || this.#queue.length > 0
+  }
+
+  /** Gives the questions of all probes a ticket above the earlier ones. Returns whether there were any. */
+  #drawTickets(): boolean {
+    const probes = this.#tasks.flatMap(({ task }) => [...task.watermarks.probes.values()])
+    const asking = probes.filter(probe => probe.seal())
+    for (const probe of asking) probe.draw(this.#highestTicket, this.#nowMs)
+    this.#highestTicket = Math.max(this.#highestTicket, ...asking.map(({ asked }) => asked))
+    return asking.length > 0
   }
 
   #deliver(): void {

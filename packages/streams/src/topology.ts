@@ -47,11 +47,17 @@ export class Topology {
 
 /** Topics that match a pattern, without those that are read by name and the application's internal ones. */
 export function matching(topology: Topology, pattern: RegExp, names: readonly string[]): string[] {
-  const taken = new Set([
-    ...topology.nodes.flatMap(({ source }) => (source?.pattern ? [] : (source?.topics ?? []))),
-    ...topology.stores.map(({ changelog }) => changelog),
-  ])
-  return names.filter(name => name.search(pattern) >= 0 && !taken.has(name)).sort()
+  const named = new Set(
+    topology.nodes.flatMap(({ source }) => (source?.pattern ? [] : (source?.topics ?? []))),
+  )
+  const isInput = (name: string) => !named.has(name) && !isInternalTopic(topology, name)
+  return names.filter(name => name.search(pattern) >= 0 && isInput(name)).sort()
+}
+
+/** Recognizes the internal topics of all deployments of an application by their names, as the reset tools do. */
+export function isInternalTopic({ applicationId }: Topology, name: string): boolean {
+  const suffix = /-(changelog|repartition|subscription-registration-topic|subscription-response-topic)$/
+  return name.startsWith(`${applicationId}-`) && suffix.test(name)
 }
 
 function isGlobal({ source, inputs }: Node): boolean {

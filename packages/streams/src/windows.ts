@@ -6,8 +6,9 @@ export interface WindowOptions {
   /** `update`: a result for every record; `close`: one per window, when it closes. */
   emit?: 'update' | 'close'
   /**
-   * With `emit: 'close'`, windows also close when a partition has had no input for this long. Off by default,
-   * because with this option, the wall clock affects which records count as late.
+   * With `emit: 'close'`, time follows the wall clock once a partition has had no input for this long. A window then
+   * closes at its end, and a session after its gap. Off by default, because with this option, the wall clock affects
+   * which records count as late.
    */
   idle?: Duration
   /** Retention: how long windows can be queried after their end; at least as long as they are open. */

@@ -9,6 +9,36 @@ export const streams: Breaches = {
       title: 'a count starts again when its key',
     },
   ],
+  'streams/src/operators/sorted-input.ts': [
+    {
+      right: 'rank: Math.max(rank, lane.rank)',
+      wrong: 'rank',
+      test: 'streams/test/simulation/table-joins.thorough.test.ts',
+      title: 'a table that is joined keeps the order',
+    },
+    {
+      right: 'this.ahead.firstRank, postponedMs)',
+      wrong: 'this.ahead.firstRank)',
+      test: 'streams/test/simulation/table-joins.thorough.test.ts',
+      title: 'a change that waits behind one from a wrong clock',
+    },
+  ],
+  'streams/src/operators/waiting-room.ts': [
+    {
+      right: 'task.onFlush(() => this.#save())',
+      wrong: '',
+      test: 'streams/test/simulation/table-joins.thorough.test.ts',
+      title: 'a table that is joined keeps the order',
+    },
+  ],
+  'streams/src/operators/foreign-join.ts': [
+    {
+      right: 'results(key) === null',
+      wrong: 'true',
+      test: 'streams/test/simulation/table-joins.thorough.test.ts',
+      title: 'an inner foreign-key join deletes a row',
+    },
+  ],
   'streams/src/runtime/output.ts': [
     {
       right: 'await this.#producer.flush()\n    await commitOffsets(this.#cluster, offsets.flat()',

@@ -64,6 +64,10 @@ const parameters = {
     words: "a duration such as '10s'",
     fits: (value: unknown) => typeof value === 'string' || typeof value === 'number',
   },
+  latest: {
+    words: 'true or false',
+    fits: (value: unknown) => typeof value === 'boolean',
+  },
   options: having('an object'),
   action: aFunction,
   add: aFunction,

@@ -1,28 +1,40 @@
-// Makes joins with tables, and tables with an expiry, follow event time behind a repartition.
+// Decides what a join with a table, or a table with an expiry, needs in order to follow event time.
 import { bytes, type Format } from '../formats.ts'
 import { optional } from '../operators/history.ts'
-import type { TableAhead } from '../operators/table-join.ts'
-import { withWaiting } from '../operators/waiting.ts'
+import { withOwnRows } from '../operators/own-rows.ts'
+import type { Lookup } from '../operators/table-join.ts'
+import { earlierRows, latestVersions, rowsBeforeCalls, tableRows } from '../operators/table-lookups.ts'
+import { type Waiting, withWaiting } from '../operators/waiting.ts'
 import { cloned } from '../serdes/cloned.ts'
+import type { StoreSpec } from '../state/store-spec.ts'
 import type { Node, Operator } from '../step.ts'
-import { isRepartitioned } from '../watermarks/domains.ts'
+import { haveCommonSource, isRepartitioned, timeInputsOf } from '../watermarks/domains.ts'
 import { enableSendingOldValues, type Flow, plainText } from './builder.ts'
+
+/** Options of a stream's join with a table. */
+export interface TableJoinOptions {
+  /**
+   * Joins each record with the latest row, instead of the row of its time. The join then waits only after a start,
+   * until the table has loaded what existed then, and keeps no replaced rows. Off by default.
+   */
+  readonly latest?: boolean
+}
 
 /** A join sees the earlier row for records that are at most this far behind its watermark. */
 const maxDisorderMs = 60_000
+const raw = bytes as Format<unknown>
 
-/** The inputs of the aggregations and `toTable` steps that sort their records as soon as a join needs that. */
-const unsorted = new WeakMap<Node, Flow>()
+/** The aggregations and `toTable` steps that sort their records as soon as a join needs that. */
+const unsorted = new WeakMap<Node, { operator: Operator; input: Flow }>()
 
 function waiting(
   operator: Operator,
   name: string,
   flow: Flow,
-  waitsFor: 'table' | 'earlier records',
+  how: Pick<Waiting, 'waitsFor' | 'isOnlyAtStart'>,
 ): Operator {
-  const raw = bytes as Format<unknown>
   const spec = flow.builder.store(`${name}.waiting`, 'key-value', raw, raw, { isAuxiliary: true })
-  return withWaiting(operator, { waitsFor, spec, key: flow.key ?? plainText, value: formatOf(flow, name) })
+  return withWaiting(operator, { ...how, spec, key: flow.key ?? plainText, value: formatOf(flow, name) })
 }
 
 function formatOf({ builder, value }: Flow, name: string): Format<unknown> {
@@ -30,19 +42,31 @@ function formatOf({ builder, value }: Flow, name: string): Format<unknown> {
 }
 
 /** Gives the step `name` the records of `flow` in the order of their timestamps, if a repartition has mixed them. */
-export function inEventOrder(operator: Operator, name: string, flow: Flow): Operator {
-  return isRepartitioned(flow.node) ? waiting(operator, name, flow, 'earlier records') : operator
+export function inEventOrder(operator: Operator, name: string, flow: Flow, isOnlyAtStart = false): Operator {
+  const how = { waitsFor: 'earlier records', isOnlyAtStart } as const
+  return isRepartitioned(flow.node) ? waiting(operator, name, flow, how) : operator
 }
 
 export function sortIfJoined(table: Node, input: Flow): void {
-  if (table.operator.waitsFor === undefined && !table.operator.keepsHistory) unsorted.set(table, input)
+  const { operator } = table
+  if (operator.waitsFor === undefined && !operator.keepsHistory) unsorted.set(table, { operator, input })
 }
 
-function sortTablesOf(node: Node): void {
-  const input = unsorted.get(node)
-  if (input !== undefined) node.operator = inEventOrder(node.operator, node.name, input)
-  unsorted.delete(node)
-  if (node.operator.stores === undefined) for (const parent of node.inputs) sortTablesOf(parent)
+/** Returns the steps whose stores hold the rows of a table. */
+function storedTablesOf(node: Node): Node[] {
+  return node.operator.stores === undefined ? [...new Set(node.inputs.flatMap(storedTablesOf))] : [node]
+}
+
+/**
+ * A join that takes the latest row needs no order. Its tables keep their stores of waiting records all the same,
+ * because a deployment without that option may have left changes there.
+ */
+function sortTablesOf(table: Node, latest: boolean): void {
+  for (const node of storedTablesOf(table)) {
+    const step = unsorted.get(node)
+    if (step !== undefined) node.operator = inEventOrder(step.operator, node.name, step.input, latest)
+    if (!latest) unsorted.delete(node)
+  }
 }
 
 /** Whether the changes of a table are out of order on a backlog, even after `sortTablesOf`. */
@@ -55,21 +79,50 @@ function staysUnsorted(node: Node): boolean {
 /** Builds the join of a stream with a table. */
 export function lookingUp(
   name: string,
-  stream: Flow,
-  table: Flow,
-  join: (ahead: TableAhead | null) => Operator,
+  { stream, table }: { stream: Flow; table: Flow },
+  latest: boolean,
+  join: (lookup: Lookup) => Operator,
 ): Operator {
-  // Without a repartition, the task takes the records of both topics in the order of their timestamps.
-  if (!isRepartitioned(stream.node) && !isRepartitioned(table.node)) return join(null)
-  if (hasHistory(table.node)) return waiting(join(null), name, stream, 'table')
-  sortTablesOf(table.node)
+  const tableLags = isRepartitioned(table.node) || callersOf(table.node).length > 0
+  // The task takes the records of both topics in the order of their timestamps, so only calls can delay one side.
+  if (!latest && !tableLags && !isRepartitioned(stream.node)) {
+    const callers = callersOf(stream.node)
+    return join(callers.length === 0 ? tableRows : rowsBeforeCalls(callers, stream.key!))
+  }
+  const lookup = withOwnRowsIfFed(lookupOf(name, stream, table, latest), name, stream, table)
+  return waiting(join(lookup), name, stream, { waitsFor: 'table', isOnlyAtStart: latest })
+}
+
+function lookupOf(name: string, stream: Flow, table: Flow, latest: boolean): Lookup {
+  if (hasHistory(table.node)) return latest ? latestVersions : tableRows
+  sortTablesOf(table.node, latest)
+  if (latest) return tableRows
   enableSendingOldValues(table.node)
-  const replaced = stream.builder.store(`${name}.replaced`, 'series', stream.key!, cloned, {
-    value: optional(formatOf(table, name)),
+  return earlierRows(rowStore(`${name}.replaced`, stream, formatOf(table, name)), staysUnsorted(table.node))
+}
+
+function withOwnRowsIfFed(lookup: Lookup, name: string, stream: Flow, table: Flow): Lookup {
+  // A suppressed row changes when time passes, and never by a record of its own.
+  const fed = storedTablesOf(table.node).filter(
+    node => node.operator.type !== 'suppress' && haveCommonSource(node, stream.node, stream.builder.nodes),
+  )
+  return fed.length === 0 ? lookup : withOwnRows(lookup, rowStore(`${name}.own`, stream, raw), fed)
+}
+
+/** Returns a store for rows that the join keeps until its stream has passed them. */
+function rowStore(name: string, { builder, key }: Flow, value: Format<unknown>): StoreSpec {
+  return builder.store(name, 'series', key!, cloned, {
+    value: optional(value),
     retentionMs: maxDisorderMs,
     isAuxiliary: true,
+    isOrderedByKey: true,
   })
-  return waiting(join({ replaced, isUnsorted: staysUnsorted(table.node) }), name, stream, 'table')
+}
+
+/** Returns the nodes from which records enter their first asynchronous step on the way to `node`. */
+function callersOf(node: Node): Node[] {
+  const earlier = [...new Set(timeInputsOf(node).flatMap(callersOf))]
+  return earlier.length === 0 && node.operator.awaitsCalls ? [...node.inputs] : earlier
 }
 
 function hasHistory({ operator, inputs }: Node): boolean {

@@ -14,7 +14,7 @@ import type { RecordInfo } from '../record-info.ts'
 import type { Operator } from '../step.ts'
 import { checkArguments } from './arguments.ts'
 import { type Flow, plainText, valueFormat } from './builder.ts'
-import { lookingUp, sortIfJoined } from './event-order.ts'
+import { lookingUp, sortIfJoined, type TableJoinOptions } from './event-order.ts'
 import { expiring } from './expiry.ts'
 import { Grouped } from './grouped.ts'
 import { lateRecordsOf } from './late.ts'
@@ -309,14 +309,20 @@ export class Stream<K, V> {
 
   /**
    * Inner join: joins each record with the row of a table or global table, or with the records of
-   * another stream within a join window.
+   * another stream within a join window. A record gets the row that a table had at the record's time, or with
+   * `{ latest: true }` the latest row.
    *
    * @example
    * orders.join('with-customer', customers, (order, customer) => ({ order, customer }))
    * orders.join('with-price', prices, order => order.product, (order, price) => order.amount * price)
    * orders.join('with-payment', payments, within('1h'), (order, payment) => ({ order, payment }))
    */
-  join<W, R>(name: string, table: Table<K, W>, combine: (value: V, row: W, key: K) => R): Stream<K, R>
+  join<W, R>(
+    name: string,
+    table: Table<K, W>,
+    combine: (value: V, row: W, key: K) => R,
+    options?: TableJoinOptions,
+  ): Stream<K, R>
   join<F, W, R>(
     name: string,
     table: GlobalTable<F, W>,
@@ -342,6 +348,7 @@ export class Stream<K, V> {
     name: string,
     table: Table<K, W>,
     combine: (value: V, row: W | null, key: K) => R,
+    options?: TableJoinOptions,
   ): Stream<K, R>
   leftJoin<F, W, R>(
     name: string,
@@ -424,8 +431,16 @@ export class Stream<K, V> {
     if (other instanceof GlobalTable)
       return joined(this.flow, other.flow, joinGlobalTable(kind as 'inner', first, second))
     if (other instanceof Table) {
+      const { latest = false }: TableJoinOptions = second ?? {}
+      checkArguments(
+        kind === 'inner' ? 'join' : 'leftJoin',
+        { name, table: other, combine: first },
+        { latest },
+      )
       const stream = repartitionIfNeeded(this.flow, name)
-      const operator = lookingUp(name, stream, other.flow, ahead => joinTable(kind as 'inner', first, ahead))
+      const operator = lookingUp(name, { stream, table: other.flow }, latest, lookup =>
+        joinTable(kind as 'inner', first, lookup),
+      )
       return joined(stream, other.flow, operator)
     }
     const window = how[0] as Within

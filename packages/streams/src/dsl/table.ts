@@ -253,9 +253,11 @@ export class Table<K, V, Deleted extends null = null> {
     const requests = builder.internalTopic(name, 'subscription-registration-topic')
     const answers = builder.internalTopic(name, 'subscription-response-topic')
     const raw = bytes as Format<unknown>
+    const leftKey = this.flow.key ?? plainText
+    const spec = builder.store(name, 'key-value', leftKey, plainJson)
     const join: ForeignJoin = {
       kind,
-      leftKey: this.flow.key ?? plainText,
+      leftKey,
       // Stored subscriptions hold a digest of these bytes, so they must be the same in every release.
       leftValue: builder.formats.originalOf(valueFormat(this.flow, name)),
       rightKey: right.key ?? plainText,
@@ -263,6 +265,7 @@ export class Table<K, V, Deleted extends null = null> {
       requests,
       answers,
       subscriptions: builder.store(`${name}-subscription-store`, 'key-value', raw, raw),
+      results: spec,
       select: select as (value: unknown, key: unknown) => unknown,
       combine,
     }
@@ -271,7 +274,6 @@ export class Table<K, V, Deleted extends null = null> {
     builder.add(respondToSubscribers(join), [asked, right.node], { name: `${name}-lookup`, sink: answers })
     const answered = builder.add(source, [], { source: internalSource(answers, join.leftKey, raw, null) })
     const result = builder.add(handleResponses(join), [answered, node], { name: `${name}-answers` })
-    const spec = builder.store(name, 'key-value', join.leftKey, plainJson)
     const table = builder.add(tableStore(spec, 'foreign-key join'), [result], { name })
     return new Table({ ...this.flow, key: join.leftKey, value: spec.value, node: table }, spec)
   }

@@ -81,13 +81,14 @@ export function withExpiry(
           clock.observe(timestampMs)
           heard()
           expire()
-          if (key !== null && value !== null) {
+          if (key !== null) {
             const id = idOf(key)
             const entry = rows.entry(rows.bucket(''), id)
-            // An aggregate that has expired by the time of this record starts again, even if the watermark lags.
+            // A row that has expired by the time of this record is deleted first, even if the watermark lags. An
+            // aggregate then starts again, and a join finds no row between the expiry and this record.
             const hasExpired = entry.timestampMs + afterMs <= clock.plausible(timestampMs)
             if (entry.value !== null && hasExpired) remove(id, entry)
-            reminders.add(periodStart(id, timestampMs, afterMs), id)
+            if (value !== null) reminders.add(periodStart(id, timestampMs, afterMs), id)
           }
           update(key, value, old)
         },

@@ -4,11 +4,16 @@ import { bytesOf, type Id, idOf, timeId } from '../state/ids.ts'
 import { timestamped } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Operator, Row } from '../step.ts'
+import { storeView } from './table.ts'
 
 // A foreign-key join exchanges two kinds of message. Each left row subscribes to the right row that its
 // foreign key names, by sending a subscription to that right row's partition. When a right row changes, a
 // response goes to every left row that has subscribed to it. A response identifies the left value that it
 // answers, so that stale responses can be ignored.
+//
+// Invariant: every change of a left row gets a response, because it makes all earlier responses stale, and one of
+// those may have deleted the result. If a result is unlikely to exist, the response is a conditional deletion, which
+// causes no needless tombstone. Its digest is inverted, so earlier releases ignore it as stale.
 
 export interface ForeignJoin {
   readonly kind: 'inner' | 'left'
@@ -19,14 +24,15 @@ export interface ForeignJoin {
   readonly requests: string
   readonly answers: string
   readonly subscriptions: StoreSpec
+  readonly results: StoreSpec
   select(value: unknown, key: unknown): unknown
   combine(left: unknown, right: unknown, key: unknown): unknown
 }
 
 /**
  * The instructions that a subscription message can carry:
- * - `answer`: subscribe, and respond if the right row exists.
- * - `always`: subscribe, and respond even if the right row does not exist.
+ * - `answer`: subscribe, and respond with a conditional deletion if the right row does not exist.
+ * - `always`: subscribe, and respond with a deletion if the right row does not exist.
  * - `leave`: unsubscribe.
  * - `clear`: unsubscribe, and respond that the join result is deleted.
  */
@@ -59,8 +65,9 @@ export function subscribe(join: ForeignJoin): Operator {
           !Buffer.from(rightKey.serialize(before)).equals(rightKey.serialize(now))
         if (now === null) {
           if (before !== null) send(before, kind === 'inner' ? 'clear' : 'leave')
-          if (kind === 'left' && (value !== null || old !== null)) respondLocally(join, task, key, value)
-          else if (value !== null && before === null) task.drop('no-key')
+          const needsResponse = kind === 'left' || before === null
+          if (needsResponse && (value !== null || old !== null)) respondLocally(join, task, key, value)
+          if (kind === 'inner' && value !== null && before === null) task.drop('no-key')
           return
         }
         if (isMoved) send(before, 'leave')
@@ -70,14 +77,15 @@ export function subscribe(join: ForeignJoin): Operator {
   }
 }
 
-/** In a left join, a row that has no foreign key, or was deleted, needs no response from the right side. */
+/** A row that has no foreign key, or was deleted, needs no response from the right side. */
 function respondLocally(
-  { answers, leftKey, leftValue }: ForeignJoin,
+  { kind, answers, leftKey, leftValue }: ForeignJoin,
   task: Parameters<Operator['build']>[0],
   key: unknown,
   value: unknown,
 ): void {
-  task.send(answers, leftKey.serialize(key), digest(value, leftValue), task.partition)
+  const own = digest(value, leftValue)
+  task.send(answers, leftKey.serialize(key), kind === 'left' ? own : inverted(own), task.partition)
 }
 
 /** Stores the subscriptions together with the right table. Inputs: the requests, then the table. */
@@ -90,9 +98,10 @@ export function respondToSubscribers(join: ForeignJoin): Operator {
       const store = task.store(subscriptions)
       const rows = task.view(node.inputs[1]!)
       const answer = (subscriber: Buffer, request: Buffer, value: unknown) => {
-        const digestOfLeft = request.subarray(5, headBytes)
-        const body =
-          value === null ? digestOfLeft : Buffer.concat([digestOfLeft, rightValue.serialize(value)])
+        const body = responseOf(
+          request.subarray(5, headBytes),
+          value === null ? null : rightValue.serialize(value),
+        )
         task.send(answers, subscriber, body, request.readInt32BE(1))
       }
       const prefixOf = (foreign: unknown): Id => {
@@ -108,7 +117,13 @@ export function respondToSubscribers(join: ForeignJoin): Operator {
         store.put(id, isLeaving ? null : timestamped(request.subarray(0, headBytes), task.at.timestampMs))
         if (instruction === 'leave') return
         const row: Row | null = rows(foreign)
-        if (row === null && instruction === 'answer') return
+        if (row === null && instruction === 'answer')
+          return task.send(
+            answers,
+            subscriber,
+            inverted(request.subarray(5, headBytes)),
+            request.readInt32BE(1),
+          )
         const saved = task.at.timestampMs
         task.at.timestampMs = Math.max(saved, row?.timestampMs ?? -1)
         answer(subscriber, request, instruction === 'clear' ? null : (row?.value ?? null))
@@ -132,17 +147,37 @@ export function handleResponses(join: ForeignJoin): Operator {
     type: `${kind} foreign-key join`,
     build: (task, next, node) => {
       const rows = task.view(node.inputs[1]!)
+      const results = storeView(join.results)(task)
       const answered = (key: unknown, value: unknown) => {
         const body = value as Buffer
         const left = rows(key)?.value ?? null
-        if (!digest(left, leftValue).equals(body.subarray(0, 16))) return
-        const right = body.length === 16 ? null : rightValue.deserialize(body, 16, body.length)
+        const bytes = rightBytesOf(body, digest(left, leftValue))
+        if (bytes === 'stale' || (bytes === 'conditional' && results(key) === null)) return
+        const right = Buffer.isBuffer(bytes) ? rightValue.deserialize(bytes, 0, bytes.length) : null
         const hasResult = left !== null && (right !== null || kind === 'left')
         next(key, hasResult ? join.combine(left, right, key) : null, null)
       }
       return [answered, () => {}]
     },
   }
+}
+
+/** The digest alone means that there is no right row, so a row without bytes is the inverted digest and a zero. */
+function responseOf(digestOfLeft: Buffer, right: Uint8Array | null): Buffer {
+  if (right === null) return digestOfLeft
+  return Buffer.concat(right.length === 0 ? [inverted(digestOfLeft), Buffer.alloc(1)] : [digestOfLeft, right])
+}
+
+/** Returns the right row of a response, or the kind of its deletion, unless it answers another left value. */
+function rightBytesOf(response: Buffer, digestOfLeft: Buffer): Buffer | 'deleted' | 'conditional' | 'stale' {
+  const [head, rest] = [response.subarray(0, 16), response.subarray(16)]
+  if (head.equals(digestOfLeft)) return rest.length === 0 ? 'deleted' : rest
+  if (head.equals(inverted(digestOfLeft))) return rest.length === 0 ? 'conditional' : Buffer.alloc(0)
+  return 'stale'
+}
+
+function inverted(bytes: Buffer): Buffer {
+  return Buffer.from(bytes.map(byte => ~byte))
 }
 
 function digest(value: unknown, format: Format<unknown>): Buffer {

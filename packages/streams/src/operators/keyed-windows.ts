@@ -96,7 +96,7 @@ export class KeyedWindows {
     clock.holdOutput(nowMs => nowMs - graceMs - sizeMs)
     clock.closeAt(timestampMs => timestampMs + sizeMs + graceMs + 1)
     clock.onReturn(() => this.#reopen())
-    this.#heard = advanceWhenIdle(task, idleMs, node, () => this.close(clock.newestMs - graceMs))
+    this.#heard = advanceWhenIdle(task, idleMs, node, () => this.close())
   }
 
   /** Windows that ended before this time take no more records, even if a deployment has raised their grace. */
@@ -162,8 +162,9 @@ export class KeyedWindows {
   }
 
   /** Emits the windows that ended before `closedMs`. */
-  close(closedMs = this.closedMs): void {
+  close(): void {
     if (this.#queue === null) return
+    const { closedMs } = this
     if (closedMs > this.#closed.value) this.#closed.value = closedMs
     let last: ItemName | undefined
     for (let due = this.#queue.take(closedMs); due !== undefined; due = this.#queue.take(closedMs)) {

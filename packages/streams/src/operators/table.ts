@@ -1,4 +1,5 @@
 import { hasValidator } from '@vivarium/kafka-client/internal'
+import { duePosition } from '../source-position.ts'
 import { idMaker, Rows } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import { type Handler, type Operator, outdated, type TaskContext, type View } from '../step.ts'
@@ -34,10 +35,16 @@ export function forwardDue(
   value: unknown,
   old: unknown,
 ): void {
+  const { at } = task
+  const { sourcePosition } = at
+  // The current record has not caused the result, although it may have advanced the time.
+  at.sourcePosition = duePosition(task.partition)
   try {
     forwardAt(task, next, timestampMs, key, value, old)
   } catch (error) {
     task.fail(error)
+  } finally {
+    at.sourcePosition = sourcePosition
   }
 }
 

@@ -13,7 +13,7 @@ import {
 import { offsetsOf, partitionsOf } from '@vivarium/kafka-client/internal'
 import { conflictBetween, type Description, descriptionOf } from '../state/descriptions.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
-import type { Topology } from '../topology.ts'
+import { isInternalTopic, type Topology } from '../topology.ts'
 import { TopologyError } from './partitions.ts'
 
 interface Stored extends Description {
@@ -43,6 +43,7 @@ export class Deployment {
   async check(): Promise<void> {
     const existing = new Map((await this.#cluster.topics(null)).map(topic => [topic.name, topic]))
     if (existing.has(this.#topic)) await this.#ifAllowed(() => this.#read())
+    this.#warnOfSkipped([...existing.keys()])
     for (const spec of this.#stores) {
       const changelog = existing.get(spec.changelog)
       const stored = this.#stored.get(spec.name)
@@ -157,6 +158,23 @@ export class Deployment {
       if (isGone && this.#cluster.known(topic) !== undefined && (await this.#hasEntries(topic)))
         this.#warnOfUnread(topic)
     }
+  }
+
+  /** Warns of the topics that a pattern skips because of their names, although no deployment is known to own them. */
+  #warnOfSkipped(names: readonly string[]): void {
+    const { applicationId, nodes, stores } = this.#topology
+    const known = new Set([
+      this.#topic,
+      ...nodes.flatMap(({ source }) => source?.topics ?? []),
+      ...stores.map(({ changelog }) => changelog),
+      ...this.#stored.keys().map(name => `${applicationId}-${name}-changelog`),
+    ])
+    const skipped = names.filter(name => isInternalTopic(this.#topology, name) && !known.has(name))
+    for (const name of skipped)
+      if (nodes.some(({ source }) => source?.pattern && name.search(source.pattern) >= 0))
+        this.#warn(
+          `streamMatching skips '${name}', which has the name of an internal topic of '${applicationId}'. If it is input, read it by name; if an earlier deployment has left it, delete it`,
+        )
   }
 
   async #hasEntries(topic: string): Promise<boolean> {

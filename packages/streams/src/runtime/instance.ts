@@ -26,7 +26,7 @@ import { fence } from './fencing.ts'
 import { skipEarlierRecords } from './first-start.ts'
 import { GlobalTables } from './global-tables.ts'
 import { staticId } from './identity.ts'
-import { ensureCreateTime, prepareDeadLetters, prepareTopics } from './internal-topics.ts'
+import { ensureConfigs, prepareDeadLetters, prepareTopics } from './internal-topics.ts'
 import {
   adoptMatches,
   assignorName,
@@ -44,6 +44,7 @@ import {
 import { memoryLimits } from './memory-limits.ts'
 import { clusterOptionsOf, type StartOptions, type StreamsEvent } from './options.ts'
 import { Output } from './output.ts'
+import { PatternWatch } from './pattern-watch.ts'
 import { Purger } from './purger.ts'
 import { catchRecoverable, noFinalCommitWarning, retryDelayMs } from './record-errors.ts'
 import { needingCommit, prepareReports } from './reporting.ts'
@@ -201,7 +202,7 @@ export class Instance {
       await deployment.describe(replicationFactor)
       if (typeof onError === 'object')
         await prepareDeadLetters(this.cluster, onError.deadLetters, replicationFactor, this.warn)
-      await ensureCreateTime(this.cluster, this.topology, this.warn)
+      await ensureConfigs(this.cluster, this.topology, this.warn)
       this.#saveIdentity()
       // Fences a predecessor. Until then, its open transaction would block the reading of offsets.
       await this.#output.start(this.topology.nodes.flatMap(({ sink }) => sink?.topic ?? []))
@@ -219,14 +220,19 @@ export class Instance {
     }
     this.#member.run().catch((error: Error) => this.#fail(error))
     this.#run().catch((error: Error) => this.#fail(error))
+    const patterns = new PatternWatch(this.cluster, this.topology)
+    const onNewPartitions = () => this.#rebalanceForNewPartitions()
+    const onRetry = (error: Error) => this.#emit({ type: 'retrying', error })
+    patterns.run(() => this.work, onNewPartitions, onRetry).catch((error: Error) => this.#fail(error))
     new WatermarkExchange({
       cluster: this.cluster,
       topology: this.topology,
       running: this.tasks.running,
       work: () => this.work,
       wake: () => this.#wake(),
-      onNewPartitions: () => this.#rebalanceForNewPartitions(),
-      onRetry: error => this.#emit({ type: 'retrying', error }),
+      patterns,
+      onNewPartitions,
+      onRetry,
       onError: error => this.#fail(error),
     }).start()
   }

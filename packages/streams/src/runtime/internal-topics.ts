@@ -15,6 +15,14 @@ const dayMs = 86_400_000
 const timeSetting = 'message.timestamp.type'
 /** Records keep their original timestamps, whatever the brokers' default is. */
 const createTime = { [timeSetting]: 'CreateTime' }
+const sizeSetting = 'max.message.bytes'
+/**
+ * Auxiliary stores hold records and rows that the user has never asked to store, so their size must not matter. This
+ * is the size of the largest request that brokers accept by default.
+ */
+const maxAuxiliaryBytes = 100 * 1024 * 1024
+/** A record must also fit into a segment. */
+const anySize = { [sizeSetting]: `${maxAuxiliaryBytes}`, 'segment.bytes': `${maxAuxiliaryBytes}` }
 
 /** Creates the application's internal topics, with Kafka Streams' settings, and returns its tasks. */
 export async function prepareTopics(
@@ -70,7 +78,7 @@ export async function prepareTopics(
   const repartitions = missing.filter(({ name }) => counts.has(name))
   if (missing.length > 1 && (await awaitUnannounced(cluster, repartitions)))
     return prepareTopics(cluster, topology, replicationFactor)
-  await new Admin(cluster).createTopics(missing)
+  await createWithinPolicy(new Admin(cluster), missing)
   const sources = topology.subTopologies.flatMap(({ sources }) =>
     sources.flatMap(({ source }) => (source!.internal ? [] : source!.topics)),
   )
@@ -116,36 +124,52 @@ export async function prepareDeadLetters(
 }
 
 /**
- * Changes the timestamp type of internal topics from LogAppendTime to CreateTime. Warns if the application is
- * not authorized to make that change.
+ * Corrects the internal topics that the brokers' defaults or an earlier release have configured: their timestamp type,
+ * and the size limit of auxiliary changelogs. Warns if the application is not authorized to make a change.
  */
-export async function ensureCreateTime(
+export async function ensureConfigs(
   cluster: Cluster,
   topology: Topology,
   warn: (message: string) => void,
 ): Promise<void> {
-  const changelogs = topology.stores.flatMap(spec => (spec.isSourceTopic ? [] : [spec.changelog]))
-  const names = [...topology.repartitionTopics.map(({ name }) => name), ...changelogs]
   const admin = new Admin(cluster)
-  const ensure = async (name: string) => {
+  const ensure = async (name: string, isAuxiliary = false) => {
     const owner = { type: 'topic', name } as const
+    let problem = `cannot verify that topic '${name}' preserves record timestamps, which windows need; set ${timeSetting}=CreateTime there`
     try {
-      const settings = await admin.describeConfigs(owner, [timeSetting])
+      const settings = await admin.describeConfigs(owner, [timeSetting, sizeSetting])
       if (settings.some(({ value }) => value === 'LogAppendTime')) await admin.alterConfigs(owner, createTime)
+      const limit = Number(settings.find(setting => setting.name === sizeSetting)?.value)
+      problem = `cannot raise the size limit of topic '${name}', so a record near that limit may stop the application; raise ${sizeSetting} there`
+      if (isAuxiliary && limit < maxAuxiliaryBytes) await admin.alterConfigs(owner, anySize)
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
-      warn(
-        `cannot verify that topic '${name}' preserves record timestamps, which windows need; set ${timeSetting}=CreateTime there: ${error.message}`,
-      )
+      warn(`${problem}: ${error.message}`)
     }
   }
-  await Promise.all(names.map(ensure))
+  await Promise.all([
+    ...topology.repartitionTopics.map(({ name }) => ensure(name)),
+    ...topology.stores.flatMap(spec => (spec.isSourceTopic ? [] : ensure(spec.changelog, spec.isAuxiliary))),
+  ])
+}
+
+/** Managed clusters limit the size of records by a policy. `ensureConfigs` then warns of the lower limit. */
+async function createWithinPolicy(admin: Admin, topics: readonly NewTopic[]): Promise<void> {
+  try {
+    await admin.createTopics(topics)
+  } catch (error) {
+    const refusals: number[] = [errorCodes.POLICY_VIOLATION, errorCodes.INVALID_CONFIG]
+    if (!(error instanceof ServerError) || !refusals.includes(error.code)) throw error
+    const withoutSize = ({ [sizeSetting]: _, ...others }: NewTopic['configs'] = {}) => others
+    await admin.createTopics(topics.map(topic => ({ ...topic, configs: withoutSize(topic.configs) })))
+  }
 }
 
 function changelogConfigs(spec: StoreSpec): Record<string, string> {
-  if (spec.kind === 'key-value') return { ...createTime, 'cleanup.policy': 'compact' }
+  const common = { ...createTime, ...(spec.isAuxiliary && anySize) }
+  if (spec.kind === 'key-value') return { ...common, 'cleanup.policy': 'compact' }
   return {
-    ...createTime,
+    ...common,
     'cleanup.policy': 'compact,delete',
     'retention.ms': `${changelogRetentionMs(spec)}`,
   }

@@ -10,6 +10,7 @@ import { DomainProgress, highestTicket, type Report } from '../watermarks/report
 import { Silence } from '../watermarks/silence.ts'
 import type { InputProgress } from './input-progress.ts'
 import { partitionOfTask, subOf, type Work } from './membership.ts'
+import type { PatternWatch } from './pattern-watch.ts'
 import { catchRecoverable, retryDelayMs } from './record-errors.ts'
 import type { RunningTask } from './running-task.ts'
 import { assignmentNote, notesOf } from './watermark-notes.ts'
@@ -25,9 +26,10 @@ interface Parts {
   readonly cluster: Cluster
   readonly topology: Topology
   readonly running: ReadonlyMap<string, RunningTask>
+  readonly patterns: PatternWatch
   work(): Work
   wake(): void
-  /** Called when a source topic has partitions that no task reads yet. */
+  /** Called when there is a source partition or a matching topic that no task reads yet. */
   onNewPartitions(): void
   onRetry(error: Error): void
   onError(error: Error): void
@@ -119,9 +121,10 @@ export class WatermarkExchange {
     if (targets.length > 0) this.#activeAtMs = cluster.clock.monotonicMs()
     if (tasks.some(({ queues }) => queues.some(({ isHeldBack }) => isHeldBack))) this.#parts.wake()
     // Each leader is asked separately, so that a broker that is down delays only its own partitions.
-    const byLeader = Map.groupBy(targets, ({ progress: { queue } }) =>
-      queue ? cluster.leaderOf(queue.topic, queue.partition) : 'none',
-    )
+    const byLeader = Map.groupBy(targets, ({ progress: { queue, input } }) => {
+      const leader = queue ? cluster.leaderOf(queue.topic, queue.partition) : 'none'
+      return `${leader} ${awaitsNewTopics(input.domain)}`
+    })
     for (const group of byLeader.values()) this.#schedule(group, work).catch(onError)
   }
 
@@ -163,8 +166,9 @@ export class WatermarkExchange {
   }
 
   /** Schedules watermarks for the current ends of their partitions, which include open transactions. */
-  async #schedule(targets: readonly Target[], { partitionCounts = {} }: Work): Promise<void> {
-    const { cluster, topology, wake, onNewPartitions } = this.#parts
+  async #schedule(targets: readonly Target[], work: Work): Promise<void> {
+    const { cluster, topology, patterns, wake, onNewPartitions } = this.#parts
+    const { partitionCounts = {} } = work
     const queues = new Set(targets.flatMap(({ progress }) => progress.queue ?? []))
     const partitions = Array.from(queues, ({ topic, partition }) => ({ topic, partition }))
     const domains = new Set(targets.map(({ progress }) => progress.input.domain))
@@ -175,6 +179,8 @@ export class WatermarkExchange {
       // The reports do not cover a new partition, whose records would be late.
       if (counts.entries().some(([topic, count]) => count > (partitionCounts[topic] ?? count)))
         return onNewPartitions()
+      if (domains.values().some(awaitsNewTopics) && (await patterns.hasNewTopic(work)))
+        return work === this.#parts.work() ? onNewPartitions() : undefined
       const endOf = new Map(ends.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
       for (const { progress, timeMs } of targets) {
         const { queue } = progress
@@ -184,6 +190,11 @@ export class WatermarkExchange {
     })
     for (const { progress } of targets) progress.isAsking = false
   }
+}
+
+/** Whether the records of a new matching topic would be late if the domain's watermark advanced without them. */
+function awaitsNewTopics({ isProbe, origins }: TimeDomain): boolean {
+  return !isProbe && origins.some(({ source }) => source!.pattern !== undefined)
 }
 
 function probesOf(step: Node, tasks: readonly RunningTask[]): Probe[] {

@@ -1,6 +1,6 @@
 import { type Format, int64 } from '../formats.ts'
 import { bytesOf, type Id, idOf, timeId, timeOf } from './ids.ts'
-import { bucketSizeMs } from './series.ts'
+import { bucketOf } from './series.ts'
 import type { StoreSpec } from './store-spec.ts'
 
 // Changelogs use Kafka Streams' formats: the value is written unchanged, and its timestamp becomes the
@@ -50,7 +50,6 @@ function convertedId(format: Format<unknown>, key: Buffer): Id {
   }
 }
 
-function bucketId({ retentionMs }: StoreSpec, timeMs: number): Id {
-  const size = bucketSizeMs(retentionMs)
-  return timeId(Math.floor(timeMs / size) * size)
+function bucketId(spec: StoreSpec, timeMs: number): Id {
+  return timeId(bucketOf(spec, timeMs))
 }

@@ -3,6 +3,7 @@ import type { Format } from '../formats.ts'
 import { type Id, timeId, timeOf } from './ids.ts'
 import { readTime, timestamped } from './rows.ts'
 import type { StateStore } from './state-store.ts'
+import type { StoreSpec } from './store-spec.ts'
 
 /** Something that belongs to a key and a time: a window, a session, or a record buffered for a join. */
 export interface Item {
@@ -25,10 +26,15 @@ interface Series {
 }
 
 const shortestBucketMs = 60_000
+/** The one bucket of a store that is ordered by key. It follows all time buckets, so it never expires with them. */
+const onlyBucket = 2 ** 52
+/** A flush looks at this many entries of such a store for expired ones, and at two more for each that it writes. */
+const minPurgeSize = 1_000
 
 /**
  * Stores a time-ordered series of items per key, and caches the items as objects. The underlying store groups
- * items into time buckets, so that expired items can be deleted together.
+ * items into time buckets, so that expired items can be deleted together. Reading a key visits every bucket, so a
+ * store that can cover any period is ordered by key instead, and deletes its expired items one by one.
  */
 export class SeriesStore {
   readonly #store: StateStore
@@ -45,6 +51,8 @@ export class SeriesStore {
   readonly #buckets: Set<number>
   #isComplete: boolean
   #sweptMs = Number.NEGATIVE_INFINITY
+  /** The time at which the last pass over a store that is ordered by key began, and the id at which it continues. */
+  #purge: { beganMs: number; from: Id | null } = { beganMs: 0, from: null }
 
   constructor(store: StateStore) {
     this.#store = store
@@ -53,6 +61,16 @@ export class SeriesStore {
     this.#bucketMs = bucketSizeMs(this.#retentionMs)
     this.#buckets = new Set(store.buckets().map(id => timeOf(id, 0)))
     this.#isComplete = this.#buckets.size === 0
+    if (store.spec.isOrderedByKey) this.#mergeBuckets()
+  }
+
+  /** Moves the items that an earlier release has stored in time buckets. */
+  #mergeBuckets(): void {
+    const only = timeId(onlyBucket)
+    for (const [id, stored] of this.#store.inBatches('', only)) this.#store.put(only + id.slice(8), stored)
+    if (this.#buckets.values().some(startMs => startMs < onlyBucket)) this.#store.expireBefore(only)
+    this.#buckets.clear()
+    this.#buckets.add(onlyBucket)
   }
 
   /** All items of a key that have not expired at `streamTimeMs`. Do not change the list. */
@@ -134,14 +152,32 @@ export class SeriesStore {
   /** Writes changes to the state, except for items that have expired since the last call. */
   flush(streamTimeMs: number): void {
     const oldestMs = streamTimeMs - this.#retentionMs + 1
+    const changeCount = this.#dirty.size
     this.#write(oldestMs)
-    const bucket = this.#bucketOf(oldestMs)
-    if (bucket > 0) this.#store.expireBefore(timeId(bucket))
-    for (const startMs of this.#buckets) if (startMs < bucket) this.#buckets.delete(startMs)
+    if (this.#store.spec.isOrderedByKey) this.#purgeSome(oldestMs, minPurgeSize + 2 * changeCount)
+    else this.#expireBuckets(oldestMs)
     const isFull = () => this.#store.exceedsCache(this.#cached + this.#series.size)
     if (isFull() || oldestMs - this.#sweptMs > this.#retentionMs) this.#sweep(oldestMs)
     // Reloading keys from the store is slow, so they are evicted only when memory is short.
     if (isFull()) this.#forget()
+  }
+
+  #expireBuckets(oldestMs: number): void {
+    const bucket = this.#bucketOf(oldestMs)
+    if (bucket > 0) this.#store.expireBefore(timeId(bucket))
+    for (const startMs of this.#buckets) if (startMs < bucket) this.#buckets.delete(startMs)
+  }
+
+  /** Continues a pass that deletes expired items. The next pass begins when time has advanced by the retention. */
+  #purgeSome(oldestMs: number, count: number): void {
+    // Time also goes back, when it returns from the future.
+    if (this.#purge.from === null && Math.abs(oldestMs - this.#purge.beganMs) > this.#retentionMs)
+      this.#purge = { beganMs: oldestMs, from: timeId(onlyBucket) }
+    if (this.#purge.from === null) return
+    const entries = this.#store.scan(this.#purge.from, '\u{ffff}').take(count)
+    const ids = Array.from(entries, ([id]) => id)
+    for (const id of ids) if (timeOf(id, id.length - 16) < oldestMs) this.#store.put(id, null)
+    this.#purge.from = ids.length < count ? null : `${ids.at(-1)}\0`
   }
 
   #write(oldestMs: number): void {
@@ -205,7 +241,7 @@ export class SeriesStore {
   }
 
   #bucketOf(ms: number): number {
-    return Math.floor(ms / this.#bucketMs) * this.#bucketMs
+    return bucketOf(this.#store.spec, ms)
   }
 
   #idOf(key: Id, { timeMs, tail }: Item): Id {
@@ -219,6 +255,12 @@ export class SeriesStore {
  */
 export function bucketSizeMs(retentionMs: number): number {
   return Math.max(Math.floor(retentionMs / 2), shortestBucketMs)
+}
+
+/** Returns the start of the bucket that holds the items of a time. */
+export function bucketOf({ retentionMs, isOrderedByKey }: StoreSpec, timeMs: number): number {
+  const sizeMs = bucketSizeMs(retentionMs)
+  return isOrderedByKey ? onlyBucket : Math.floor(timeMs / sizeMs) * sizeMs
 }
 
 function isBehind(a: Omit<ItemName, 'id'>, b: Omit<ItemName, 'id'>): boolean {

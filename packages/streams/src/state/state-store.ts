@@ -76,7 +76,8 @@ export class StateStore {
    */
   itemsOf(prefix: Id): (readonly [Id, Buffer])[] {
     if (this.#filter.lacks(prefix)) return []
-    const entries = this.range(prefix, `${prefix}\u{ffff}`)
+    // A time that is not negative begins with a zero byte, which excludes nearly all longer keys.
+    const entries = this.range(prefix, prefix + (this.spec.isOrderedByKey ? '\x01' : '\u{ffff}'))
     const items = entries.filter(([id]) => id.length === prefix.length + itemSuffixLength)
     if (items.length === 0) this.#filter.missed('range')
     return items

@@ -54,6 +54,13 @@ export interface StoreSpec {
    */
   readonly isAuxiliary?: boolean
   /**
+   * Whether a series is ordered by key instead of by time. Reading a key then costs the same, however long a period
+   * the store covers.
+   *
+   * @internal
+   */
+  readonly isOrderedByKey?: boolean
+  /**
    * The meaning of the entries, so that a later deployment can tell whether it may use them.
    *
    * @internal

@@ -106,6 +106,22 @@ export function writersBefore(step: Node, { steps, writers }: TimeDomain): Node[
   return writers.filter(writer => upstream.has(writer))
 }
 
+/** Returns the repartition topics through which records reach the steps that need their source positions. */
+export function tracedTopicsOf(domains: readonly TimeDomain[]): Set<string> {
+  const writers = domains.flatMap(domain =>
+    [...domain.steps.keys()].flatMap(step =>
+      step.operator.usesSourcePositions ? writersBefore(step, domain) : [],
+    ),
+  )
+  return new Set(writers.map(({ sink }) => sink!.topic!))
+}
+
+/** Whether the records of one of the user's topics can reach both nodes. */
+export function haveCommonSource(a: Node, b: Node, all: readonly Node[]): boolean {
+  const common = withUpstream([a], all).intersection(withUpstream([b], all))
+  return common.values().some(({ source }) => source !== null)
+}
+
 function needsProbe(node: Node): boolean {
   return node.operator.waitsFor !== undefined || (node.operator.hasIdle === true && isRepartitioned(node))
 }

@@ -2,8 +2,9 @@ import { Admin, type Cluster, KafkaError, type OutgoingRecord, Producer } from '
 import type { Chance } from '@vivarium/simulator'
 import type { Process, Program } from '../../../test-support/src/simulation/host.ts'
 import { app, type GlobalTable, json, text, topic } from '../../src/index.ts'
-import { changing, grace, type Query, queries, type Row, type Trade } from './batch-queries.ts'
+import { changing, grace, none, type Query, queries, type Trade } from './batch-queries.ts'
 import { detours } from './detours.ts'
+import { tableQueries } from './table-queries.ts'
 import { type Demand, type Results, readingInto, senderOf, type Workload } from './workload.ts'
 
 const products = ['tea', 'tea', 'tea', 'jam', 'oil', 'rye']
@@ -12,6 +13,9 @@ const ignored = 'air'
 /** The product of the devices with wrong clocks. */
 const misdated = 'fog'
 const hourMs = 3_600_000
+const allQueries = { ...queries, ...tableQueries }
+/** A record of this size fits into a topic, but two copies of it do not. */
+const largeBytes = 600_000
 
 /** Prices are written in euros. The schema converts them, which must happen only once. */
 const tradeFormat = json<Trade>({
@@ -27,7 +31,7 @@ const labels = topic('labels', { value: text })
 const answers = topic('answers', { value: json<number>() })
 
 interface Expected {
-  readonly value: number
+  readonly allowed: readonly number[]
   readonly query: Query
   /** The results of records from the future may still be to come. */
   readonly isOptional: boolean
@@ -62,12 +66,15 @@ export class BatchModel implements Workload {
   /** The next instance's version. Results have the number of `resets` in their keys. Null if it never changes. */
   readonly version: { hasJoin: boolean; isLonger: boolean; resets: number } | null
   #newestMs = 0
+  #round = 0
+  #largeRecordsLeft: number
   #expected: ReadonlyMap<string, Expected> | null = null
 
   constructor(chance: Chance, isCalm: boolean) {
     this.#isCalm = isCalm
     this.#chance = chance
-    this.#names = [...new Set([1, 2].map(() => chance.pick(Object.keys(queries))))]
+    this.#names = [...new Set([1, 2].map(() => process.env.QUERY ?? chance.pick(Object.keys(allQueries))))]
+    this.#largeRecordsLeft = chance.happens(0.2) ? 2 : 0
     this.#detours = [1, 2].map(() =>
       Array.from({ length: chance.between(0, 2) }, () => chance.pick(Object.keys(detours))),
     )
@@ -88,7 +95,12 @@ export class BatchModel implements Workload {
     const options = { concurrency: 8, retries: 0, timeout: 300, circuitBreaker }
     const checked = check === null ? sold : sold.mapValuesAsync(sale => check().then(() => sale), options)
     let table: GlobalTable<string, string> | undefined
-    const lookups = { labels: () => (table ??= application.globalTable(labels)) }
+    // Records that take different ways through the repartitions lose the order of their source partition.
+    const keepsOrder = this.#names.some(name => name in tableQueries)
+    const lookups = {
+      labels: () => (table ??= application.globalTable(labels)),
+      spread: ({ id, partition }: Trade) => (keepsOrder ? partition : id),
+    }
     const [left, right] = [checked, refunded].map((trades, side) =>
       this.#detours[side]!.reduce(
         (all, name, i) => detours[name]!(all, `detour-${side}-${i}`, lookups),
@@ -107,7 +119,7 @@ export class BatchModel implements Workload {
     const { version } = this
     const drawn = this.#names.map((name): [string, Query] => [
       `${version?.resets ?? 0} ${name}`,
-      queries[name]!,
+      allQueries[name]!,
     ])
     return version === null ? drawn : [...drawn, [`${version.resets} changing`, changing(version)]]
   }
@@ -129,7 +141,7 @@ export class BatchModel implements Workload {
     this.#newestMs = firstMs
     for (const place of this.#places) {
       const offered = chance.happens(0.15) ? [ignored] : products
-      const maxStepMs = chance.pick([10, 50, 300])
+      const maxStepMs = chance.pick([1, 10, 50, 300])
       let timeMs = firstMs + chance.pick([0, 0, 2_000])
       const records = Array.from({ length: chance.pick([0, 5, 60, 120]) }, () => {
         timeMs += chance.between(0, maxStepMs)
@@ -147,6 +159,7 @@ export class BatchModel implements Workload {
     const send = senderOf(process, cluster, producer)
     const busy = this.#places.map(() => chance.pick(this.#places))
     for (let round = 0; !process.isStopping; round++) {
+      this.#round++
       if (round === this.#growsAt) busy.push(await this.#addPartition(process, cluster))
       const timeMs = this.#newestMs + chance.between(0, chance.pick([30, 500]))
       const records = [1, 2, 3].map(() => this.#record(chance.pick(busy), chance.pick(products), timeMs))
@@ -209,13 +222,23 @@ export class BatchModel implements Workload {
     const chance = this.#chance
     const timeMs = latestMs - chance.pick([0, grace, chance.between(0, grace)])
     const euros = chance.between(1, 9)
-    const trade = { id: this.acknowledged++, product, timeMs, orderedMs: latestMs, cents: 100 * euros }
+    const { partition } = place
+    const trade = {
+      id: this.acknowledged++,
+      product,
+      timeMs,
+      partition,
+      round: this.#round,
+      cents: 100 * euros,
+    }
+    const isLarge = this.#largeRecordsLeft > 0 && chance.happens(0.02)
+    if (isLarge) this.#largeRecordsLeft--
     this.#newestMs = Math.max(this.#newestMs, latestMs)
     if (product !== ignored) this.#trades.get(place.topic)!.push(trade)
     return {
       ...place,
       key: `${trade.id}`,
-      value: JSON.stringify({ ...trade, cents: euros }),
+      value: JSON.stringify({ ...trade, cents: euros, ...(isLarge && { padding: 'x'.repeat(largeBytes) }) }),
       timestampMs: timeMs,
     }
   }
@@ -227,26 +250,33 @@ export class BatchModel implements Workload {
     const current = this.#results
       .get(answers.name)!
       .filter(({ key }) => key.startsWith(`${this.version?.resets ?? 0} `))
+    const twinNames = this.#queries.flatMap(([name, { hasTwins }]) => (hasTwins ? `${name}: ` : []))
+    const isTwin = (key: string) => twinNames.some(name => key.startsWith(name))
     const found = Map.groupBy(
-      current.filter(({ key }) => !key.includes(misdated)),
+      current.filter(({ key }) => !key.includes(misdated) && !isTwin(key)),
       ({ key }) => key,
     )
-    return [...new Set([...expected.keys(), ...found.keys()])].flatMap(key => {
+    const unequal = demand === 'exact' ? unequalTwins(current.filter(({ key }) => isTwin(key))) : []
+    const wrong = [...new Set([...expected.keys(), ...found.keys()])].flatMap(key => {
       const right = expected.get(key)
       const values = (found.get(key) ?? []).map(({ value }) => value)
       return isRight(values, right, demand)
         ? []
-        : [`${key}: [${values}] instead of ${right?.value ?? 'nothing'}`]
+        : [`${key}: [${values}] instead of ${right?.allowed.join(' or ') ?? 'nothing'}`]
     })
+    return [...unequal, ...wrong]
   }
 
   #resultsOf(name: string, query: Query): [string, Expected][] {
     const all = [sales, refunds].map(({ name }) => this.#trades.get(name)!) as [Trade[], Trade[]]
     const [sold, refunded] = all.map(trades => trades.filter(({ product }) => product !== misdated))
-    const required = new Map<string, number>(query.batch(sold!, refunded!))
+    const required = new Map(query.batch(sold!, refunded!))
     return query
       .batch(...all)
-      .map(([key, value]: Row) => [`${name}: ${key}`, { value, query, isOptional: !required.has(key) }])
+      .map(([key, value]) => [
+        `${name}: ${key}`,
+        { allowed: [value].flat(), query, isOptional: !required.has(key) },
+      ])
   }
 }
 
@@ -255,6 +285,17 @@ function isRight(values: readonly number[], right: Expected | undefined, demand:
   // A wrong clock gives its own records no order, and a window of such records alone may close twice.
   if (right.isOptional) return true
   if (demand === 'complete')
-    return right.query.needsOrder === true || values.some(value => value >= right.value)
-  return (right.query.isTable || values.length === 1) && values.at(-1) === right.value
+    return right.query.needsOrder === true || values.some(value => value >= right.allowed[0]!)
+  const { isTable, mayOmit } = right.query
+  if (values.length === 0) return Boolean(isTable || mayOmit) && right.allowed.includes(none)
+  return (isTable || values.length === 1) && right.allowed.includes(values.at(-1)!)
+}
+
+/** Checks that a table ends with the same rows whether or not something joins it. */
+function unequalTwins(results: readonly { key: string; value: number }[]): string[] {
+  const last = new Map(results.map(({ key, value }) => [key, value]))
+  return [...new Set(last.keys().map(key => key.replace(/ \w+$/, '')))].flatMap(key => {
+    const [plain, joined] = [last.get(`${key} plain`), last.get(`${key} joined`)]
+    return plain === joined ? [] : `${key}: ${joined} in a table that is joined, and otherwise ${plain}`
+  })
 }

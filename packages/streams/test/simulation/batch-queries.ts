@@ -27,8 +27,12 @@ export interface Trade {
   readonly product: string
   readonly cents: number
   readonly timeMs: number
-  /** The time before the disorder: no trade is written after one with a later `orderedMs`. */
-  readonly orderedMs: number
+  /** Its source partition, in which the ids ascend. */
+  readonly partition: number
+  /** It was written after the trades of earlier rounds. Round 0 is the backlog. */
+  readonly round: number
+  /** Makes a record large. */
+  readonly padding?: string
 }
 
 /** Tables that are read from topics of their own. Each is described when it is first used. */
@@ -43,6 +47,9 @@ const longMs = 3 * sizeMs
 const gapMs = 40
 const final = { grace, emit: 'close' } as const
 
+/** The result for a row that is missing or deleted. */
+export const none = -1
+
 export type Row = readonly [key: string, value: number]
 type Trades = Stream<string, Trade>
 
@@ -51,8 +58,13 @@ export interface Query {
   readonly isTable?: boolean
   /** Whether a record that at-least-once repeats can change or remove a result, rather than only raise it. */
   readonly needsOrder?: boolean
+  /** Whether a result of `none` may also be missing. That always holds for a table. */
+  readonly mayOmit?: boolean
+  /** Whether there is no batch result, and the last results of `KEY plain` and `KEY joined` must be equal. */
+  readonly hasTwins?: boolean
   stream(sales: Trades, refunds: Trades): Stream<string, number>
-  batch(sales: readonly Trade[], refunds: readonly Trade[]): Row[]
+  /** A list of values allows any one of them. */
+  batch(sales: readonly Trade[], refunds: readonly Trade[]): (readonly [string, number | readonly number[]])[]
 }
 
 const productOf = ({ product }: Trade) => product
@@ -220,29 +232,6 @@ export const queries: Readonly<Record<string, Query>> = {
         ]),
       ),
   },
-  'prices of the time': pricing('prices', {}),
-  'prices with a history': pricing('versions', { history: '1h' }),
-  'prices that expire': pricing('offers', { expireAfter: sizeMs }),
-  'counts that expire': {
-    needsOrder: true,
-    stream: sales =>
-      ordered(sales)
-        .groupBy(productOf)
-        .count('bursts', { expireAfter: gapMs })
-        .toStream()
-        .flatMap((n, product, { timestampMs }): Row[] =>
-          n === null ? [] : [[`${product} ${timestampMs} ${n}`, 1]],
-        ),
-    batch: sales =>
-      [...Map.groupBy(sales, productOf)].flatMap(([product, trades]) => {
-        const times = trades.map(({ orderedMs }) => orderedMs).sort((a, b) => a - b)
-        let n = 0
-        return times.map((timeMs, i): Row => {
-          n = i > 0 && timeMs - times[i - 1]! < gapMs ? n + 1 : 1
-          return [`${product} ${timeMs} ${n}`, 1]
-        })
-      }),
-  },
   'regrouped table': {
     isTable: true,
     needsOrder: true,
@@ -300,40 +289,6 @@ export const queries: Readonly<Record<string, Query>> = {
         }),
     batch: (_, refunds) => sums(refunds.map(({ timeMs, cents }) => [`${startOf(timeMs, sizeMs)}`, cents])),
   },
-}
-
-/** Removes the disorder, for steps whose results depend on the order of the records. */
-function ordered(trades: Trades, delayMs = 0): Trades {
-  return trades.withTimestamp(({ orderedMs }) => orderedMs + delayMs)
-}
-
-/** Each refund sets a price, which applies from the next millisecond on. A result is the age of a sale's price. */
-function pricing(name: string, options: { history?: '1h'; expireAfter?: number }): Query {
-  const { expireAfter = Number.POSITIVE_INFINITY } = options
-  return {
-    needsOrder: true,
-    stream: (sales, refunds) => {
-      const prices = ordered(refunds, 1).keyBy(productOf).toTable(name, options)
-      return (
-        ordered(sales)
-          .keyBy(productOf)
-          .join(
-            `with-${name}`,
-            prices,
-            (sale, price) => [`${sale.product} ${sale.id}`, sale.orderedMs - price.orderedMs] as const,
-          )
-          // A sale that is older than all prices gets the first one, if that is there already.
-          .filter(([, ageMs]) => ageMs > 0)
-          .map((row): Row => row)
-      )
-    },
-    batch: (sales, refunds) =>
-      sales.flatMap(({ id, product, orderedMs }): Row[] => {
-        const earlier = refunds.filter(price => price.product === product && price.orderedMs < orderedMs)
-        const ageMs = orderedMs - Math.max(...earlier.map(price => price.orderedMs))
-        return ageMs - 1 < expireAfter ? [[`${product} ${id}`, ageMs]] : []
-      }),
-  }
 }
 
 /**

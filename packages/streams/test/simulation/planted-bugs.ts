@@ -118,13 +118,28 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   'joins a record with a table that is still catching up': {
     file: 'streams/src/operators/waiting.ts',
-    right: 'this.#probe.isAnswered(questions.peek()!.question)',
-    wrong: '!this.#isByTime || this.#probe.isAnswered(questions.peek()!.question)',
+    right: 'if (this.#isTableReadyFor(this.#newestMs)) room.clearAll()',
+    wrong: 'if (true) room.clearAll()',
   },
   'joins a record with a row from after its time': {
-    file: 'streams/src/operators/table-join.ts',
+    file: 'streams/src/operators/table-lookups.ts',
     right: 'if (change === undefined) return current(key, atMs)',
     wrong: 'return current(key, atMs)',
+  },
+  'sorts the changes of one source partition by their timestamps': {
+    file: 'streams/src/operators/sorted-input.ts',
+    right: 'rank: Math.max(rank, lane.rank)',
+    wrong: 'rank',
+  },
+  'joins a record with the count of a later record': {
+    file: 'streams/src/dsl/event-order.ts',
+    right: 'return fed.length === 0 ?',
+    wrong: 'return true ?',
+  },
+  'keeps the result of a foreign key whose deletion has become stale': {
+    file: 'streams/src/operators/foreign-join.ts',
+    right: 'results(key) === null',
+    wrong: 'true',
   },
   'counts records with an expiry in the order of their arrival': {
     file: 'streams/src/dsl/event-order.ts',

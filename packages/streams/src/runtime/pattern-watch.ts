@@ -1,0 +1,61 @@
+import type { Cluster } from '@vivarium/kafka-client'
+import { sleep } from '@vivarium/platform'
+import { matching, type Topology } from '../topology.ts'
+import type { Work } from './membership.ts'
+import { catchRecoverable } from './record-errors.ts'
+
+/** For a pattern, brokers describe all topics, which may be many. So an instance lists them at most this often. */
+const minIntervalMs = 1_000
+/** The interval at which one instance looks for new topics, even if no watermark depends on them. */
+const searchEveryMs = 3_000
+
+/** Finds the topics that match a pattern, and that the current assignment does not read. */
+export class PatternWatch {
+  readonly #cluster: Cluster
+  readonly #topology: Topology
+  readonly #patterns: readonly RegExp[]
+  /** The next listing, which all callers share until its request is sent. */
+  #listing: Promise<string[]> | null = null
+  #listedAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(cluster: Cluster, topology: Topology) {
+    this.#cluster = cluster
+    this.#topology = topology
+    this.#patterns = topology.nodes.flatMap(({ source }) => source?.pattern ?? [])
+  }
+
+  /** Runs until the cluster is closed. */
+  async run(work: () => Work, onNewTopic: () => void, onRetry: (error: Error) => void): Promise<void> {
+    const cluster = this.#cluster
+    while (this.#patterns.length > 0 && !cluster.isClosed) {
+      const current = work()
+      // One instance watches for all. Without any task, each must look for itself.
+      const [firstTask] = Object.keys(current.owners)
+      const error = await catchRecoverable(async () => {
+        if (firstTask !== undefined && !current.active.includes(firstTask)) return
+        if ((await this.hasNewTopic(current)) && current === work()) onNewTopic()
+      })
+      if (error !== null && !cluster.isClosed) onRetry(error)
+      await sleep(cluster.clock, searchEveryMs, cluster.closing)
+    }
+  }
+
+  /** Considers at least the topics that existed at the call. */
+  async hasNewTopic({ matches }: Work): Promise<boolean> {
+    if (matches === undefined) return false
+    this.#listing ??= this.#list()
+    const names = await this.#listing
+    return this.#patterns.some((pattern, i) => {
+      const read = new Set(matches[i])
+      return matching(this.#topology, pattern, names).some(name => !read.has(name))
+    })
+  }
+
+  async #list(): Promise<string[]> {
+    const { clock, closing } = this.#cluster
+    await sleep(clock, Math.max(0, this.#listedAtMs + minIntervalMs - clock.monotonicMs()), closing)
+    this.#listing = null
+    this.#listedAtMs = clock.monotonicMs()
+    return (await this.#cluster.topics(null)).flatMap(({ name, isInternal }) => (isInternal ? [] : name))
+  }
+}
