@@ -83,9 +83,9 @@ export function lookingUp(
   latest: boolean,
   join: (lookup: Lookup) => Operator,
 ): Operator {
-  const tableLags = isRepartitioned(table.node) || callersOf(table.node).length > 0
-  // The task takes the records of both topics in the order of their timestamps, so only calls can delay one side.
-  if (!latest && !tableLags && !isRepartitioned(stream.node)) {
+  const tableLags = isDelayed(table.node) || callersOf(table.node).length > 0
+  // The task takes the records of both topics in the order of their timestamps, so only calls can delay the stream.
+  if (!latest && !tableLags && !isDelayed(stream.node)) {
     const callers = callersOf(stream.node)
     return join(callers.length === 0 ? tableRows : rowsBeforeCalls(callers, stream.key!))
   }
@@ -117,6 +117,13 @@ function rowStore(name: string, { builder, key }: Flow, value: Format<unknown>):
     isAuxiliary: true,
     isOrderedByKey: true,
   })
+}
+
+/** Whether records reach a node through a repartition, or wait at a step on their way. */
+function isDelayed(node: Node): boolean {
+  const waits = (step: Node): boolean =>
+    step.operator.waitsFor !== undefined || timeInputsOf(step).some(waits)
+  return isRepartitioned(node) || waits(node)
 }
 
 /** Returns the nodes from which records enter their first asynchronous step on the way to `node`. */

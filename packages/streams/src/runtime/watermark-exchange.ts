@@ -8,6 +8,7 @@ import { type TimeDomain, writersBefore } from '../watermarks/domains.ts'
 import type { Probe } from '../watermarks/probe.ts'
 import { DomainProgress, highestTicket, type Report } from '../watermarks/reports.ts'
 import { Silence } from '../watermarks/silence.ts'
+import type { TimeInput } from '../watermarks/task-watermarks.ts'
 import type { InputProgress } from './input-progress.ts'
 import { partitionOfTask, subOf, type Work } from './membership.ts'
 import type { PatternWatch } from './pattern-watch.ts'
@@ -123,7 +124,7 @@ export class WatermarkExchange {
     // Each leader is asked separately, so that a broker that is down delays only its own partitions.
     const byLeader = Map.groupBy(targets, ({ progress: { queue, input } }) => {
       const leader = queue ? cluster.leaderOf(queue.topic, queue.partition) : 'none'
-      return `${leader} ${awaitsNewTopics(input.domain)}`
+      return `${leader} ${awaitsNewTopics(input)}`
     })
     for (const group of byLeader.values()) this.#schedule(group, work).catch(onError)
   }
@@ -179,7 +180,10 @@ export class WatermarkExchange {
       // The reports do not cover a new partition, whose records would be late.
       if (counts.entries().some(([topic, count]) => count > (partitionCounts[topic] ?? count)))
         return onNewPartitions()
-      if (domains.values().some(awaitsNewTopics) && (await patterns.hasNewTopic(work)))
+      if (
+        targets.some(({ progress }) => awaitsNewTopics(progress.input)) &&
+        (await patterns.hasNewTopic(work))
+      )
         return work === this.#parts.work() ? onNewPartitions() : undefined
       const endOf = new Map(ends.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
       for (const { progress, timeMs } of targets) {
@@ -192,9 +196,9 @@ export class WatermarkExchange {
   }
 }
 
-/** Whether the records of a new matching topic would be late if the domain's watermark advanced without them. */
-function awaitsNewTopics({ isProbe, origins }: TimeDomain): boolean {
-  return !isProbe && origins.some(({ source }) => source!.pattern !== undefined)
+/** Whether the records of a new matching topic would be late if a repartition's watermark advanced without them. */
+function awaitsNewTopics({ domain, isOrigin }: TimeInput): boolean {
+  return !isOrigin && !domain.isProbe && domain.origins.some(({ source }) => source!.pattern !== undefined)
 }
 
 function probesOf(step: Node, tasks: readonly RunningTask[]): Probe[] {

@@ -132,6 +132,32 @@ for (const side of ['orders', 'prices', 'orders and prices'])
     assert.deepEqual([results, warnings], [numbers(20).map(i => `${i} ${i}`), []])
   })
 
+test('on a backlog, orders get the price of their time although they wait at an earlier join', async () => {
+  const { run, send, at, world, manage, results } = await shopStage((app, report) =>
+    app
+      .stream(words)
+      .leftJoin(
+        'known',
+        rekeyed(app, { ...others, name: 'customers' }).toTable('known-customers'),
+        order => order,
+      )
+      .join('priced', app.table(others), (order, price) => `${order} ${price}`)
+      .peek(report),
+  )
+  await manage(admin => admin.createTopics([{ name: 'customers', partitions: 1 }]))
+  for (const i of numbers(5))
+    await send(
+      at(i * 10 - hourMs, { topic: others.name, value: `${i}` }),
+      at(i * 10 + 5 - hourMs, { value: `${i}` }),
+    )
+  await run(first)
+  await world.pass(8_000)
+  assert.deepEqual(
+    results,
+    numbers(5).map(i => `${i} ${i}`),
+  )
+})
+
 test('a pattern skips the internal topics of its application, and warns of others with such a name', async () => {
   const { run, send, at, world, manage, results, warnings } = await shopStage((app, report) =>
     app.streamMatching(/^app-/, { value: text }).peek(report).groupByKey().count('counts'),

@@ -228,7 +228,7 @@ export const tableQueries: Readonly<Record<string, Query>> = {
           { expireAfter: expiryMs },
         )
         .toStream()
-        .flatMap((row, product) => (row ? [[`${product} ${row.id}`, Math.min(row.count, 2)] as const] : [])),
+        .flatMap((row, product): Row[] => (row ? [[`${product} ${row.id}`, Math.min(row.count, 2)]] : [])),
     batch: sales =>
       sales.map(sale => {
         const { id, product, timeMs } = sale
