@@ -170,6 +170,8 @@ export interface TaskContext {
   readonly inputTimeMs: number
   /** @internal Whether records wait in front of a step. */
   isHolding(node: Node): boolean
+  /** @internal Whether records wait in front of a step, or may still have to. */
+  mayHold(node: Node): boolean
   /** @internal Registers the records that wait in front of a step. */
   hold(node: Node, room: Held): void
   /** @internal Makes a kept record the current one while `act` runs. An error is reported for that record. */

@@ -282,6 +282,10 @@ export class Task implements TaskContext {
     return Number.isFinite(this.watermarks.held.get(node)?.earliestMs)
   }
 
+  mayHold(node: Node): boolean {
+    return this.watermarks.held.get(node)?.isFinished !== true
+  }
+
   probe(node: Node): Probe | undefined {
     return this.watermarks.probes.get(node)
   }

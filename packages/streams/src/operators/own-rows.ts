@@ -63,7 +63,8 @@ class OwnRows {
 
   note(table: number, key: unknown, value: unknown): void {
     const { at, inputTimeMs, streamTimeMs, wallClockMs } = this.#task
-    if (key === null || !namesRecord(at.sourcePosition)) return
+    // A join that has stopped waiting takes the latest row.
+    if (key === null || !namesRecord(at.sourcePosition) || !this.#task.mayHold(this.#node)) return
     const clock = this.#task.clock(this.#node)
     const id = this.#noteIdOf(table, key)
     const last = this.#notes.of(id, clock.expiryMs).at(-1)

@@ -75,6 +75,10 @@ class JoinInput implements Held {
     return this.#room.count
   }
 
+  get isFinished(): boolean {
+    return this.#hasLoaded && this.#room.isEmpty
+  }
+
   add(key: unknown, value: unknown): void {
     const { timestampMs } = this.#task.at
     const { isEmpty } = this.#room
