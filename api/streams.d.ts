@@ -230,6 +230,7 @@ export interface Input<K, R> {
 export interface KeptRecord {
     readonly info: RecordInfo;
     readonly origin: OriginalRecord;
+    readonly sourcePosition?: SourcePosition | null;
 }
 export interface KeyValueStore<K, V> {
     get(key: K): V | null;
@@ -243,6 +244,7 @@ export interface MutableRecordInfo extends RecordInfo {
     offset: number;
     timestampMs: number;
     headers: readonly $kafka_client.Header[];
+    sourcePosition: SourcePosition | null;
 }
 export interface Node {
     readonly id: number;
@@ -272,6 +274,8 @@ export interface Operator {
     readonly awaitsCalls?: boolean;
     readonly waitsFor?: 'table' | 'earlier records';
     readonly hasIdle?: boolean;
+    readonly watches?: readonly Node[];
+    readonly usesSourcePositions?: boolean;
     build(task: TaskContext, next: Handler, node: Node): readonly Handler[];
     view?(task: TaskContext, node: Node): View;
 }
@@ -411,6 +415,7 @@ export interface SinkOptions<K, V> {
     readonly headersOf?: (value: V, key: K, record: RecordInfo) => readonly $kafka_client.Header[];
     readonly partitionOf?: (value: V, key: K, partitionCount: number) => number;
 }
+export type SourcePosition = Id;
 export interface SourceTopics {
     topics: readonly string[];
     readonly pattern?: RegExp;
@@ -501,6 +506,7 @@ export interface StoreSpec {
     readonly convertingKey?: $kafka_client.Format<unknown> | undefined;
     readonly resultOf?: ((stored: unknown) => unknown) | undefined;
     readonly isAuxiliary?: boolean;
+    readonly isOrderedByKey?: boolean;
     readonly contents?: Contents;
 }
 export declare class Stream<K, V> {
@@ -540,10 +546,10 @@ export declare class Stream<K, V> {
     repartition(name: string, options?: {
         partitions?: number;
     }): Stream<K, V>;
-    join<W, R>(name: string, table: Table<K, W>, combine: (value: V, row: W, key: K) => R): Stream<K, R>;
+    join<W, R>(name: string, table: Table<K, W>, combine: (value: V, row: W, key: K) => R, options?: TableJoinOptions): Stream<K, R>;
     join<F, W, R>(name: string, table: GlobalTable<F, W>, select: (value: V, key: K) => F | null, combine: (value: V, row: W, key: K) => R): Stream<K, R>;
     join<W, R>(name: string, other: Stream<K, W>, within: Within, combine: (value: V, other: W, key: K) => R): Stream<K, R>;
-    leftJoin<W, R>(name: string, table: Table<K, W>, combine: (value: V, row: W | null, key: K) => R): Stream<K, R>;
+    leftJoin<W, R>(name: string, table: Table<K, W>, combine: (value: V, row: W | null, key: K) => R, options?: TableJoinOptions): Stream<K, R>;
     leftJoin<F, W, R>(name: string, table: GlobalTable<F, W>, select: (value: V, key: K) => F | null, combine: (value: V, row: W | null, key: K) => R): Stream<K, R>;
     leftJoin<W, R>(name: string, other: Stream<K, W>, within: Within, combine: (value: V, other: W | null, key: K) => R): Stream<K, R>;
     outerJoin<W, R>(name: string, other: Stream<K, W>, within: Within, combine: (value: V | null, other: W | null, key: K) => R): Stream<K, R>;
@@ -606,6 +612,9 @@ export declare class Table<K, V, Deleted extends null = null> {
 }
 export interface TableAggregation<K, V, R> extends Aggregation<K, V, R> {
     subtract: (result: R, value: V, key: K) => R;
+}
+export interface TableJoinOptions {
+    readonly latest?: boolean;
 }
 export interface TableOptions extends Partial<ExpiryOptions> {
     history?: $kafka_client.Duration;
