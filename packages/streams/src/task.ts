@@ -1,6 +1,6 @@
 import type { Header } from '@vivarium/kafka-client'
 import { getOrInsert, pushTo } from '@vivarium/platform/internal/base'
-import { type CallHost, Calls } from './calls/calls.ts'
+import { Calls } from './calls/calls.ts'
 import type { CallLimits } from './calls/limits.ts'
 import { Current, type RawRecord } from './current-record.ts'
 import {
@@ -21,6 +21,7 @@ import type { Id } from './state/ids.ts'
 import { StateStore } from './state/state-store.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import type { Handler, Node, Partitioning, SourceTopics, TaskContext, Timer, View } from './step.ts'
+import type { TaskHost } from './task-host.ts'
 import { TaskWarnings } from './task-warnings.ts'
 import { timeDomainsOf, tracedTopicsOf } from './watermarks/domains.ts'
 import type { Held } from './watermarks/held.ts'
@@ -28,34 +29,6 @@ import { Present } from './watermarks/present.ts'
 import type { Probe } from './watermarks/probe.ts'
 import type { StepClock } from './watermarks/step-clock.ts'
 import { TaskWatermarks, type TimeInput, type TimeSetup } from './watermarks/task-watermarks.ts'
-
-export type { RawRecord }
-
-/** Services that a task needs from its host. */
-export interface TaskHost extends CallHost {
-  readonly wallClockMs: number
-  /** The real time, if `wallClockMs` is virtual and says nothing about which timestamps are plausible. */
-  readonly realTimeMs?: number
-  readonly isStrict: boolean
-  /** Size of each store's cache of deserialized entries. */
-  readonly maxCacheBytes: number
-  /** Size of each store's filter of keys. Without it, stores have no filter. */
-  readonly maxFilterBytes?: number
-  /** Stream records further than this in the future are dropped. */
-  readonly maxAheadMs: number
-  /** `message` continues a sentence whose subject is the task. */
-  warn(message: string): void
-  send(
-    topic: string,
-    partitioning: Partitioning,
-    key: Uint8Array | null,
-    value: Uint8Array | null,
-    timestampMs: number,
-    headers: readonly Header[],
-  ): void
-  /** Looks up a table that does not belong to this task. */
-  globalView(node: Node): View
-}
 
 interface TopicReader {
   readonly source: SourceTopics

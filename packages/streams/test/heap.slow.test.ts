@@ -8,7 +8,8 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { RocksDbEngine } from '../src/disk/rocksdb-engine.ts'
 import { app, type Stream, session, sliding, text, topic, within } from '../src/index.ts'
-import { Task, type TaskHost } from '../src/task.ts'
+import { Task } from '../src/task.ts'
+import type { TaskHost } from '../src/task-host.ts'
 import { rawRecord } from '../src/test-driver.ts'
 
 setFlagsFromString('--expose-gc')

@@ -12,7 +12,8 @@ import { commitOf, type Engine, MemoryEngine } from '../src/state/engine.ts'
 import { timestamped } from '../src/state/rows.ts'
 import { SortedIds } from '../src/state/sorted-ids.ts'
 import type { StoreSpec } from '../src/state/store-spec.ts'
-import { Task, type TaskHost } from '../src/task.ts'
+import { Task } from '../src/task.ts'
+import type { TaskHost } from '../src/task-host.ts'
 
 /** Some are near the length from which ids are stored by hash, or beyond it. */
 const id = fc

@@ -14,7 +14,7 @@ export const streams: Breaches = {
       right: 'rank: Math.max(rank, lane.rank)',
       wrong: 'rank',
       test: 'streams/test/simulation/table-joins.thorough.test.ts',
-      title: 'a table that is joined keeps the order',
+      title: 'that is joined keeps the order',
     },
     {
       right: 'this.ahead.firstRank, postponedMs)',
@@ -28,7 +28,7 @@ export const streams: Breaches = {
       right: 'task.onFlush(() => this.#save())',
       wrong: '',
       test: 'streams/test/simulation/table-joins.thorough.test.ts',
-      title: 'a table that is joined keeps the order',
+      title: 'that is joined keeps the order',
     },
   ],
   'streams/src/operators/foreign-join.ts': [

@@ -2,7 +2,8 @@ import type { Cluster } from '@vivarium/kafka-client'
 import { offsetsOf, PartitionReader, partitionsOf } from '@vivarium/kafka-client/internal'
 import { MemoryEngine } from '../state/engine.ts'
 import type { Node } from '../step.ts'
-import { Task, type TaskHost } from '../task.ts'
+import { Task } from '../task.ts'
+import type { TaskHost } from '../task-host.ts'
 
 /** The global tables of this instance. They are read before processing starts, and then kept up to date. */
 export class GlobalTables {

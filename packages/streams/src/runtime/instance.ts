@@ -16,7 +16,6 @@
 import { Admin, Cluster, KafkaError, type Membership } from '@vivarium/kafka-client'
 import { GroupMember, type GroupRole, PartitionReader, TopicWatch } from '@vivarium/kafka-client/internal'
 import { type Clock, sleep } from '@vivarium/platform'
-import { maxDrainMs } from '../calls/limits.ts'
 import { diagnostics, report } from '../diagnostics.ts'
 import { toMs } from '../duration.ts'
 import { WriteBuffer } from '../state/write-buffer.ts'
@@ -55,19 +54,11 @@ import { StateReader } from './state-reader.ts'
 import { taskServices } from './task-services.ts'
 import { TaskSet } from './task-set.ts'
 import { TaskTurns } from './task-turns.ts'
+import { transactionTimeoutOf } from './transaction-timeout.ts'
 import { exchangeEveryMs, WatermarkExchange } from './watermark-exchange.ts'
 
 /** With exactly-once, only a commit reports watermarks. Other tasks wait at most this long for that commit. */
 const maxReportDelayMs = 1_000
-/**
- * The time after which brokers abort an open transaction, as in Kafka Streams. After an instance crashes,
- * its open transaction keeps the new owners of its tasks from reading the committed offsets. The new owners
- * wait this long, unless they can abort the transaction themselves.
- */
-const transactionTimeoutMs = 10_000
-
-/** The longest transaction timeout that brokers allow by default (`transaction.max.timeout.ms`). */
-const maxTransactionMs = 900_000
 
 /**
  * One member of an application's consumer group. It accepts task assignments, feeds records to the tasks, and
@@ -137,8 +128,8 @@ export class Instance {
         : staticId(topology.applicationId, options.instanceId)
     this.#producers = inherited?.producers ?? []
     this.#transactionalId = this.#isExactlyOnce ? `${topology.applicationId}-${this.#id}` : null
-    const neededMs = Math.max(transactionTimeoutMs, 2 * this.#commitEveryMs) + maxCallsMs(topology)
-    this.#output = new Output(cluster, this.#transactionalId, Math.min(neededMs, maxTransactionMs))
+    const timeoutMs = transactionTimeoutOf(topology, this.#commitEveryMs)
+    this.#output = new Output(cluster, this.#transactionalId, timeoutMs)
     this.#folders = folders
     const memory = memoryLimits(options, folders)
     this.#writeBuffer = new WriteBuffer(memory.writeBuffer, cluster.clock)
@@ -223,7 +214,8 @@ export class Instance {
     const patterns = new PatternWatch(this.cluster, this.topology)
     const onNewPartitions = () => this.#rebalanceForNewPartitions()
     const onRetry = (error: Error) => this.#emit({ type: 'retrying', error })
-    patterns.run(() => this.work, onNewPartitions, onRetry).catch((error: Error) => this.#fail(error))
+    const fail = (error: Error) => this.#fail(error)
+    patterns.run(() => this.work, onNewPartitions, onRetry).catch(fail)
     new WatermarkExchange({
       cluster: this.cluster,
       topology: this.topology,
@@ -233,7 +225,7 @@ export class Instance {
       patterns,
       onNewPartitions,
       onRetry,
-      onError: error => this.#fail(error),
+      onError: fail,
     }).start()
   }
 
@@ -552,9 +544,4 @@ export class Instance {
     const hasOwnAddress = (task: string) => owners[task] === this.address && !active.includes(task)
     return this.address !== null && Object.keys(owners).some(hasOwnAddress)
   }
-}
-
-/** Upper bound on how long the calls for one transaction's records take. */
-function maxCallsMs({ nodes }: Topology): number {
-  return nodes.reduce((sum, { operator }) => sum + (operator.calls ? maxDrainMs(operator.calls) : 0), 0)
 }

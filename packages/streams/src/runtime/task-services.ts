@@ -1,7 +1,7 @@
 import type { Cluster } from '@vivarium/kafka-client'
 import { toMs } from '../duration.ts'
 import type { RecordError } from '../record-error.ts'
-import type { TaskHost } from '../task.ts'
+import type { TaskHost } from '../task-host.ts'
 import type { Topology } from '../topology.ts'
 import type { GlobalTables } from './global-tables.ts'
 import { partitionOfTask, subOf } from './membership.ts'

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { TaskWatermark } from '../diagnostics.ts'
-import type { Task, TaskHost } from '../task.ts'
+import type { Task } from '../task.ts'
+import type { TaskHost } from '../task-host.ts'
 import type { SubTopology } from '../topology.ts'
 import type { TimeDomain } from '../watermarks/domains.ts'
 import { InputProgress, maxRecordsAhead } from './input-progress.ts'
