@@ -219,6 +219,7 @@ export type Handler = (key: unknown, value: unknown, old: unknown) => void;
 export interface Held extends Pending {
     readonly earliestMs: number;
     readonly ahead?: Pending;
+    readonly isFinished?: boolean;
     poll(): void;
     releaseNext(): boolean;
 }
@@ -656,6 +657,7 @@ export interface TaskContext {
     readonly caughtUpUntilMs: (topics: readonly string[]) => number;
     readonly inputTimeMs: number;
     isHolding(node: Node): boolean;
+    mayHold(node: Node): boolean;
     hold(node: Node, room: Held): void;
     resume(record: KeptRecord, act: () => void): void;
     warn(message: string): void;
