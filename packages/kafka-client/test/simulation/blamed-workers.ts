@@ -104,12 +104,16 @@ export async function work(process: Process, cluster: Cluster, { loop, registryU
     lingerMs: chance.pick([0, 5]),
     ...(chance.happens(0.5) && { maxBufferedBytes: 200 }),
   })
-  const output = topic(names.output, { value: format })
+  const serialize = (value: string) => {
+    if (value.startsWith('unserializable')) throw new Error('this value does not fit the schema')
+    return format.serialize(value)
+  }
+  const output = topic(names.output, { value: { ...format, serialize } })
   const send = (value: string) => {
     if (value.startsWith('oversized'))
       return producer.send({ topic: names.output, value: chance.bytes(5_000) })
     if (value.startsWith('misrouted')) return producer.send({ topic: 'missing', value })
-    return producer.send({ topic: output, value: value.startsWith('unserializable') ? (1n as never) : value })
+    return producer.send({ topic: output, value })
   }
   await each(
     async record => {
