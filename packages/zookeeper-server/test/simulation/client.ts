@@ -87,6 +87,7 @@ export class SimulatedClient {
     }
     const value = `${this.#name}-${this.#writes++}`
     try {
+      if (this.#hasLargeSessions) this.#checkWhole((await zookeeper.exists('/large'))?.numChildren ?? 0)
       switch (chance.below(10)) {
         case 0:
         case 1: {
@@ -180,8 +181,11 @@ export class SimulatedClient {
       zookeeper.setData(path, 'later'),
     ])
     if (own !== null && own[0]?.stat.version !== 0) this.surprises.push(`${path} was read out of order`)
-    if (children.length % largeSessionSize !== 0)
-      this.surprises.push(`${children.length} znodes of large sessions`)
+    this.#checkWhole(children.length)
+  }
+
+  #checkWhole(znodeCount: number): void {
+    if (znodeCount % largeSessionSize !== 0) this.surprises.push(`${znodeCount} znodes of large sessions`)
   }
 
   async #look(zookeeper: ZooKeeper, path: string): Promise<Sight> {
