@@ -74,6 +74,8 @@ export interface Connection {
     sendFileInBackground?(head: Uint8Array, part: FilePart): Promise<number>;
     readonly pendingBytes: number;
     readonly unwrittenBytes?: number;
+    readonly unacknowledgedBytes?: number | undefined;
+    readonly isEncrypted?: boolean;
     pause(): void;
     resume(): void;
     end(): void;
