@@ -269,3 +269,34 @@ test('dates, ACLs and bytes are printed as by Apache’s zkCli', () => {
 +--------+-------------------------------------------------+----------------+`,
   )
 })
+
+test('commands over a subtree go on after a refusal, and name what they have left undone', async () => {
+  for (const path of [
+    '/shop',
+    '/shop/a',
+    '/shop/a/below',
+    '/shop/b',
+    '/shop/b/hidden',
+    '/shop/c',
+    '/shop/c/password',
+  ])
+    await one('create', path)
+  await one('setAcl', '/shop/a', 'world:anyone:cdrw')
+  await one('setAcl', '/shop/b', 'world:anyone:cdwa')
+
+  const listed = await one('ls', '-R', '/shop')
+  assert.match(listed.out, /^\/shop\/c\/password$/m)
+  assert.match(listed.err, /incomplete.*\n {2}the znodes below \/shop\/b /)
+
+  const { code, err } = await one('setAcl', '-R', '/shop', 'ip:127.0.0.1:crwa')
+  assert.deepEqual(err.match(/^ {2}[^(]+/gm), ['  the znodes below /shop/b ', '  /shop/a '])
+  assert.equal(code, 1)
+  for (const path of ['/shop/a/below', '/shop/c/password'])
+    assert.match((await one('getAcl', path)).out, /'ip,'127.0.0.1/)
+
+  assert.deepEqual(await one('setAcl', '-R', '/shop/c', 'ip:127.0.0.1:crwa'), { code: 0, out: '', err: '' })
+  assert.match(
+    (await one('deleteall', '/shop/c')).err,
+    /^Failed to delete some node.*\n {2}\/shop\/c\/password /,
+  )
+})

@@ -2,6 +2,7 @@ import type { ShellCommand } from './command.ts'
 import { unlessMissing } from './errors.ts'
 import { aclLines, statLines } from './format.ts'
 import { versionOf } from './options.ts'
+import { Refusals } from './refusals.ts'
 import { aclOf, subtree } from './znodes.ts'
 
 const getAcl: ShellCommand = {
@@ -29,11 +30,10 @@ const setAcl: ShellCommand = {
     const acl = aclOf(args.words[1]!)
     const version = versionOf(args, 2)
     if (args.switches.has('R')) {
-      for (const below of await subtree(zk, path)) {
-        const request = zk.setAcl(below, acl, version)
-        await (below === path ? request : unlessMissing(request))
-      }
-      return
+      const refusals = new Refusals()
+      for (const below of await subtree(zk, path, refusals))
+        await refusals.during(unlessMissing(zk.setAcl(below, acl, version)), below)
+      return refusals.throwIfAny('These keep their old ACL')
     }
     const stat = await zk.setAcl(path, acl, version)
     found({ stat })

@@ -4,6 +4,7 @@ import type { Context, ShellCommand } from './command.ts'
 import { ShellError, UsageError, unlessMissing } from './errors.ts'
 import { hexDump, listText, parseAcl, statLines } from './format.ts'
 import { numberOf, versionOf } from './options.ts'
+import { Refusals } from './refusals.ts'
 
 /** Maximum number of concurrent requests when reading or changing a subtree. */
 const batchSize = 1000
@@ -84,12 +85,13 @@ const ls: ShellCommand = {
   async run({ switches, words }, { zk, print, found, watcher }) {
     const path = words[0]!
     if (switches.has('R')) {
-      const paths = await subtree(zk, path)
+      const refusals = new Refusals()
+      const paths = await subtree(zk, path, refusals)
       found({ paths: [...paths].sort() })
       // Sort the slash before all other characters, so that children come directly after their parent.
       const key = (at: string) => at.replaceAll('/', '\0')
       print(paths.sort((a, b) => (key(a) < key(b) ? -1 : 1)).join('\n'))
-      return
+      return refusals.throwIfAny('The list is incomplete. It lacks')
     }
     const { children, stat } = await zk.getChildren(path, { watch: switches.has('w') ? watcher : undefined })
     found({ children: children.sort(), stat })
@@ -148,23 +150,28 @@ const removeAll: ShellCommand = {
     if (switches.has('dry-run')) return printDryRun(await subtree(zk, words[0]!), context)
     // The list has parents before their children, but children must be deleted first.
     const paths = (await subtree(zk, words[0]!)).reverse()
-    let failedCount = 0
+    const refusals = new Refusals()
     for (let at = 0; at < paths.length; at += concurrency) {
-      const outcomes = await Promise.allSettled(
-        paths.slice(at, at + concurrency).map(path => unlessMissing(zk.delete(path))),
-      )
-      failedCount += outcomes.filter(o => o.status === 'rejected').length
+      const batch = paths.slice(at, at + concurrency)
+      await Promise.all(batch.map(path => refusals.during(unlessMissing(zk.delete(path)), path)))
     }
-    if (failedCount > 0) throw new ShellError('Failed to delete some node(s) in the subtree!')
+    refusals.throwIfAny('Failed to delete some node(s) in the subtree! These remain')
   },
 }
 
-/** Lists a path and everything below it, parents first. Rejects if the path does not exist. */
-export async function subtree(zk: ZooKeeper, root: string): Promise<string[]> {
+/**
+ * Lists a path and everything below it, parents first. Rejects if the path does not exist. With `refusals`, a
+ * znode whose children may not be listed is noted there, and does not end the search.
+ */
+export async function subtree(zk: ZooKeeper, root: string, refusals?: Refusals): Promise<string[]> {
+  const list = async (path: string) => {
+    const request = childrenOf(zk, path, path !== root)
+    return (await (refusals?.during(request, `the znodes below ${path}`) ?? request)) ?? []
+  }
   const paths = [root]
   for (let at = 0; at < paths.length; ) {
     const batch = paths.slice(at, at + batchSize)
-    const answers = await Promise.all(batch.map(path => childrenOf(zk, path, path !== root)))
+    const answers = await Promise.all(batch.map(list))
     for (const [index, children] of answers.entries()) {
       const prefix = batch[index] === '/' ? '/' : `${batch[index]}/`
       for (const child of children) paths.push(prefix + child)
