@@ -1,4 +1,5 @@
 import type { Property } from './properties.ts'
+import { trustFlags } from './tls/jvm-trust.ts'
 
 /** Settings that operators of Apache's servers pass to the JVM, for example in KAFKA_OPTS. */
 export interface JvmFlags {
@@ -106,7 +107,7 @@ export function readJvmFlags(
       if (key !== undefined) {
         // `setStartLevels` reads these.
         if (loggingFlags.includes(key)) continue
-        if (jvmOnlyProperty.test(key) && !serverProperty.test(key))
+        if (jvmOnlyProperty.test(key) && !serverProperty.test(key) && !trustFlags.includes(key))
           notes.push(`${where}: -D${key} has no effect: it is for the JVM, which this server does not use`)
         else properties.set(key, { value, where })
       } else if (jvmOnlyFlag.test(word)) {

@@ -8,7 +8,7 @@ import {
   type TlsClient,
   zooKeeperTlsNames,
 } from '@vivarium/platform'
-import { isKerberosFlag, kerberosModule, readKerberosOptions } from '@vivarium/platform/internal'
+import { isKerberosFlag, kerberosModule, readKerberosOptions, trustFlags } from '@vivarium/platform/internal'
 import type { Credentials } from '@vivarium/zookeeper-protocol'
 
 /** Credentials and TLS of a client, as options for `ZooKeeper`. */
@@ -40,7 +40,7 @@ const neededByApache = ['zookeeper.fips-mode', 'zookeeper.clientCnxnSocket']
 /** Whether a JVM flag concerns the client's connection to its ensemble. */
 export function isAccessFlag(key: string): boolean {
   const keys = [loginFileKey, ...Object.values({ ...saslKeys, ...kerberosKeys }), tlsKey, ...neededByApache]
-  return keys.includes(key) || key.startsWith(tlsPrefix) || isKerberosFlag(key)
+  return keys.includes(key) || key.startsWith(tlsPrefix) || isKerberosFlag(key) || trustFlags.includes(key)
 }
 
 /**
@@ -107,7 +107,7 @@ async function readTls(properties: Properties, readFile: ReadFile): Promise<TlsC
     const where = properties.get(keyOf(name))?.where
     return { key: keyOf(name), ...(where !== undefined && { where }) }
   }
-  const identity = await readZooKeeperIdentity({ get, explain }, readFile)
+  const identity = await readZooKeeperIdentity({ get, explain, jvmFlags: properties }, readFile)
   const checksHost =
     get('endpoint.identification.algorithm') !== '' && get('hostnameVerification')?.toLowerCase() !== 'false'
   return { ...identity, checksHost }

@@ -7,7 +7,7 @@ import {
   type Timer,
   withTls,
 } from '@vivarium/platform'
-import { KerberosService, renewCertificates } from '@vivarium/platform/internal'
+import { KerberosService, type Purpose, renewCertificates } from '@vivarium/platform/internal'
 import { BackgroundBugs, SerialWork } from '@vivarium/platform/internal/base'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
 import { answerWord, isFourLetterWord } from './admin/four-letter-words.ts'
@@ -78,10 +78,12 @@ export class ZooKeeperServer {
     this.#audit = settings.values['audit.enable'] === 'true' ? new AuditLog(world, settings) : null
   }
 
-  #renew(tls: TlsSettings | null): void {
+  #renew(tls: TlsSettings | null, purposes: readonly Purpose[]): void {
     if (tls?.reload === undefined || this.#isStopped) return
     const { clock, log } = this.#world
-    this.#renewals.push(renewCertificates({ clock, log: log.named('X509Util') }, tls.identity, tls.reload))
+    this.#renewals.push(
+      renewCertificates({ clock, log: log.named('X509Util') }, tls.identity, tls.reload, purposes),
+    )
   }
 
   /**
@@ -111,8 +113,10 @@ export class ZooKeeperServer {
     await this.clients.open()
     if (quorum === null) this.#runAlone()
     else await this.#joinEnsemble(quorum.sid, isDataWhole)
-    if (values['client.certReload']) this.#renew(this.#settings.clientTls)
-    if (values.sslQuorumReloadCertFiles === 'true') this.#renew(this.#settings.quorumTls)
+    const { clientTls, quorumTls } = this.#settings
+    if (values['client.certReload']) this.#renew(clientTls, ['serverAuth'])
+    if (values.sslQuorumReloadCertFiles === 'true')
+      this.#renew(quorumTls, quorumTls?.clientAuth === 'none' ? ['serverAuth'] : ['serverAuth', 'clientAuth'])
     const purgeHours = values['autopurge.purgeInterval']
     if (!this.#isStopped) this.#reserves.start(() => purgeHours > 0 && this.#purge())
     if (purgeHours === 0) return

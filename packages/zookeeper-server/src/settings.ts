@@ -187,6 +187,11 @@ async function checkSettings(
     warnings.push(
       `${file}: portUnification=true admits servers without a certificate. Remove it as soon as all members have sslQuorum=true`,
     )
+  const clientTls = hasClientTls ? await readTls(disk, file, properties, 'ssl.') : null
+  const hasQuorumTls = values.sslQuorum || values.portUnification
+  const quorumTls = hasQuorumTls ? await readTls(disk, file, properties, 'ssl.quorum.') : null
+  if (clientTls?.clientAuth !== 'none') warnings.push(...(clientTls?.identity.trustWarnings ?? []))
+  warnings.push(...(quorumTls?.identity.trustWarnings ?? []))
   return {
     file,
     values,
@@ -202,11 +207,8 @@ async function checkSettings(
             port: values.secureClientPort,
             key: 'secureClientPort',
           },
-    clientTls: hasClientTls ? await readTls(disk, file, properties, 'ssl.') : null,
-    quorumTls:
-      values.sslQuorum || values.portUnification
-        ? await readTls(disk, file, properties, 'ssl.quorum.')
-        : null,
+    clientTls,
+    quorumTls,
     adminTls:
       values['admin.enableServer'] && (values['admin.forceHttps'] || values['admin.portUnification'])
         ? await readTls(disk, file, properties, 'ssl.quorum.')

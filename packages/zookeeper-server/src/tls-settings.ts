@@ -6,6 +6,7 @@ import {
   type TlsIdentity,
   zooKeeperTlsNames,
 } from '@vivarium/platform'
+import { trustFlags } from '@vivarium/platform/internal'
 
 /** TLS for clients (`ssl.…`), and between the members of an ensemble (`ssl.quorum.…`). */
 export interface TlsSettings {
@@ -25,7 +26,7 @@ export const tlsKeys: readonly string[] = prefixes.flatMap(prefix =>
 )
 
 export function isTlsKey(key: string): boolean {
-  return tlsKeys.includes(key)
+  return tlsKeys.includes(key) || trustFlags.includes(key)
 }
 
 const clientAuths: Readonly<Record<string, TlsSettings['clientAuth']>> = {
@@ -50,7 +51,11 @@ export async function readTls(
     key: keyOf(name),
     where: properties.get(keyOf(name))?.where ?? file,
   })
-  const identity = await readZooKeeperIdentity({ get, explain }, path => disk.readFile(path))
+  const wanted = get('clientAuth')?.toLowerCase() ?? 'need'
+  const clientAuth = Object.hasOwn(clientAuths, wanted) ? clientAuths[wanted]! : 'required'
+  const checksPeers = clientAuth !== 'none' || prefix === 'ssl.quorum.'
+  const jvmFlags = checksPeers ? properties : undefined
+  const identity = await readZooKeeperIdentity({ get, explain, jvmFlags }, path => disk.readFile(path))
   if (identity.key === null)
     throw new ConfigError({
       key: `${prefix}keyStore.location`,
@@ -58,8 +63,6 @@ export async function readTls(
       problem: 'is missing or holds no private key, but TLS is enabled',
       fix: 'set it to a key store with this server’s key and certificate',
     })
-  const wanted = get('clientAuth')?.toLowerCase() ?? 'need'
-  const clientAuth = Object.hasOwn(clientAuths, wanted) ? clientAuths[wanted]! : 'required'
   const reload = async () => (await readTls(disk, file, properties, prefix)).identity
   return { identity, clientAuth, checksHost: get('hostnameVerification')?.toLowerCase() !== 'false', reload }
 }

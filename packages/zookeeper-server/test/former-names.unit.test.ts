@@ -21,8 +21,15 @@ test('a znode that names a certificate as an earlier release did stays accessibl
 
 test('a new znode for its creator is accessible on both releases', () => {
   const identities = certificateIdentities(connection, new FormerNames(true, silentLog))
-  assert.deepEqual(storableAcl(aclFor('', 'auth'), identities, false), [
+  assert.deepEqual(storableAcl(aclFor('', 'auth'), identities, { hasSasl: false }), [
     ...aclFor(connection.peerName!),
     ...aclFor(connection.formerPeerName!),
   ])
+})
+
+test('a client without a certificate may grant access to one, but only on a server that accepts certificates', () => {
+  const acl = aclFor('CN=app')
+  assert.deepEqual(storableAcl(acl, [], { hasSasl: false, hasCertificates: true }), acl)
+  assert.equal(storableAcl(acl, [], { hasSasl: false }), null)
+  assert.equal(storableAcl(aclFor('app'), [], { hasSasl: false, hasCertificates: true }), null)
 })

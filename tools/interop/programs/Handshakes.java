@@ -36,13 +36,15 @@ public class Handshakes {
 
   static void write(Store store) throws Exception {
     DefaultSslEngineFactory pem = factory(store.entries);
-    KeyStore from = pem.keystore() == null ? pem.truststore() : pem.keystore();
     KeyStore to = KeyStore.getInstance(store.type);
     to.load(null, null);
     char[] password = store.password.toCharArray();
-    for (String alias : Collections.list(from.aliases())) {
-      if (from.isKeyEntry(alias)) to.setKeyEntry(alias, from.getKey(alias, null), password, from.getCertificateChain(alias));
-      else to.setCertificateEntry(alias, from.getCertificate(alias));
+    for (KeyStore from : Arrays.asList(pem.keystore(), pem.truststore())) {
+      if (from == null) continue;
+      for (String alias : Collections.list(from.aliases())) {
+        if (from.isKeyEntry(alias)) to.setKeyEntry(alias, from.getKey(alias, null), password, from.getCertificateChain(alias));
+        else to.setCertificateEntry(alias, from.getCertificate(alias));
+      }
     }
     try (OutputStream file = new FileOutputStream(store.path)) {
       to.store(file, password);

@@ -39,11 +39,19 @@ export function replacementProblem(
       fix: 'keep the names, or set ssl.allow.san.changes=true in server.properties and restart the broker',
     }
   if (allowed.authority || (isTrusted(next, now.trusted) && isTrusted(now, next.trusted))) return null
+  // The others can no longer trust an expired certificate or CA, so a store that is consistent in itself is better.
+  if (hasExpired(now) && isTrusted(next, next.trusted)) return null
   return {
     problem:
       'would cut this broker off from the others: their certificates are not signed by a CA that both trust',
     fix: 'add the new CA to the trust stores of all brokers first, and remove the old one last',
   }
+}
+
+/** Whether the certificate, its chain, or all trusted CAs have expired. */
+function hasExpired({ certificates, trusted }: TlsIdentity): boolean {
+  const isExpired = (pem: string) => new X509Certificate(pem).validToDate.getTime() < Date.now()
+  return certificates.some(isExpired) || trusted?.every(isExpired) === true
 }
 
 function distinguishedName({ subject }: { readonly subject?: string }): string {

@@ -10,12 +10,11 @@ import {
   type Log,
   type Network,
   type Random,
-  readTlsIdentity,
   type Timer,
   type TlsIdentity,
   type TlsServer,
 } from '@vivarium/platform'
-import { FormerNames } from '@vivarium/platform/internal'
+import { FormerNames, renewalProblem } from '@vivarium/platform/internal'
 import { isLoopback, onlyIfBug } from '@vivarium/platform/internal/base'
 import type { BackgroundTasks } from '../background-tasks.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
@@ -28,6 +27,7 @@ import type { BrokerSettings } from '../settings.ts'
 import { Authorizer } from './acls/authorizer.ts'
 import { type AdmissionRules, admissionRules } from './admission-rules.ts'
 import { anonymous, Client } from './client.ts'
+import { purposesOf, readListenerIdentity, usesTls } from './listener-identity.ts'
 import { ListenerTexts } from './listener-settings.ts'
 import { Logins } from './logins.ts'
 import { type OwnLogin, securedNetwork } from './outgoing.ts'
@@ -132,6 +132,8 @@ export class Security {
     await this.#logins.check()
     for (const listener of this.#tlsListeners())
       this.#identities.set(listener.name, await this.#read(listener))
+    const warnings = this.#identities.values().flatMap(({ trustWarnings = [] }) => trustWarnings)
+    for (const warning of new Set(warnings)) this.#broker.log.named('kafka.server.KafkaServer').warn(warning)
   }
 
   stop(): void {
@@ -164,25 +166,8 @@ export class Security {
     return null
   }
 
-  async #read({ name }: ListenerSettings, texts = this.#texts.get(name)!): Promise<TlsIdentity> {
-    const values = {
-      get: (key: string) => texts.get(`ssl.${key}`),
-      explain: (key: string) => {
-        const found = texts.find(`ssl.${key}`)
-        return {
-          key: found?.key ?? `ssl.${key}`,
-          ...(found?.where === undefined ? {} : { where: found.where }),
-        }
-      },
-    }
-    const identity = await readTlsIdentity(values, path => this.#broker.disk.readFile(path))
-    if (identity.key !== null) return identity
-    throw new ConfigError({
-      key: 'ssl.keystore.location',
-      where: this.#broker.settings.file,
-      problem: `is missing or holds no private key, and the listener ${name} uses TLS`,
-      fix: 'set it to a key store with this broker’s key and certificate',
-    })
+  #read({ name }: ListenerSettings, texts = this.#texts.get(name)!): Promise<TlsIdentity> {
+    return readListenerIdentity(this.#broker.settings, texts, this.#broker.disk)
   }
 
   /**
@@ -191,11 +176,14 @@ export class Security {
    */
   async #readNext(listener: ListenerSettings, texts = this.#texts.get(listener.name)!): Promise<TlsIdentity> {
     const next = await this.#read(listener, texts)
-    const found = replacementProblem(this.#identities.get(listener.name)!, next, {
-      distinguishedName: texts.get('ssl.allow.dn.changes') === 'true',
-      alternativeNames: texts.get('ssl.allow.san.changes') === 'true',
-      authority: listener.name !== this.#broker.settings.interBrokerListener,
-    })
+    const now = this.#identities.get(listener.name)!
+    const found =
+      renewalProblem(now, next, purposesOf(this.#broker.settings, texts), Date.now()) ??
+      replacementProblem(now, next, {
+        distinguishedName: texts.get('ssl.allow.dn.changes') === 'true',
+        alternativeNames: texts.get('ssl.allow.san.changes') === 'true',
+        authority: listener.name !== this.#broker.settings.interBrokerListener,
+      })
     if (found === null) return next
     const key = texts.find('ssl.keystore.location')?.key ?? texts.prefixed('ssl.keystore.key')
     throw new ConfigError({ key, ...found })
@@ -302,10 +290,6 @@ export class Security {
       return { tls: identity === undefined ? null : { ...identity, checksHost }, sasl }
     })
   }
-}
-
-function usesTls(securityProtocol: string): boolean {
-  return securityProtocol.endsWith('SSL')
 }
 
 function usesSasl(securityProtocol: string): boolean {

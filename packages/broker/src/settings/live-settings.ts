@@ -180,7 +180,18 @@ function liveValueProblem(
   { values, listeners }: BrokerSettings,
   isShared: boolean,
 ): string | null {
+  const problem = dynamicValueProblem(name, text, isShared)
+  if (problem !== null) return problem
   const own = liveListenerKey(name)
+  if (own !== null && !listeners.some(listener => listener.name.toLowerCase() === own.listener))
+    return `${name} is for a listener that this broker does not have`
+  if (declarationOf(name)?.type === 'password' && values['password.encoder.secret'] === null)
+    return `${name} cannot be stored safely: set password.encoder.secret in server.properties and restart the broker`
+  return null
+}
+
+/** Returns the reason why no broker could take this entry of a dynamic configuration, or null. */
+export function dynamicValueProblem(name: string, text: string, isShared: boolean): string | null {
   const key = declarationOf(name)
   if (key === undefined && !name.startsWith('listener.name.')) return null
   if (keyStoreKeys.includes(name))
@@ -189,10 +200,6 @@ function liveValueProblem(
     return `${name} cannot be updated dynamically: set it in server.properties and restart the broker`
   if (isShared && key.dynamic === 'per-broker')
     return `${name} can only be updated per broker: specify a broker id`
-  if (own !== null && !listeners.some(listener => listener.name.toLowerCase() === own.listener))
-    return `${name} is for a listener that this broker does not have`
-  if (key.type === 'password' && values['password.encoder.secret'] === null)
-    return `${name} cannot be stored safely: set password.encoder.secret in server.properties and restart the broker`
   try {
     key.parse(text.trim())
     return null

@@ -178,3 +178,19 @@ test('brokers change to another CA only by trusting both for a while', () => {
   assert.ok(!isPossible(steps[0], steps[2]))
   assert.ok(!isPossible(steps[1], steps[3]))
 })
+
+test('brokers whose CA has expired change to another one at once, if they trust it', () => {
+  const past = { from: new Date(Date.now() - 2 * 86_400_000), until: lifetime.from }
+  const expired = makeCertificate({ name: 'expired authority', ...past })
+  const store = (signer: Certified, trusted: Certified): TlsIdentity => ({
+    key: null,
+    certificates: [makeCertificate({ name: 'broker', authority: signer, ...lifetime }).certificate],
+    trusted: [trusted.certificate],
+    versions: [],
+    ciphers: [],
+  })
+  const allowed = { distinguishedName: false, alternativeNames: false, authority: false }
+  const other = makeCertificate({ name: 'other authority', ...lifetime })
+  assert.equal(replacementProblem(store(expired, expired), store(authority, authority), allowed), null)
+  assert.notEqual(replacementProblem(store(expired, expired), store(other, authority), allowed), null)
+})

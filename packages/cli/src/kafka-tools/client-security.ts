@@ -85,6 +85,7 @@ async function tlsOptions(properties: ReadonlyMap<string, string>): Promise<Clie
   const values = {
     get: (name: string) => properties.get(`ssl.${name}`)?.trim() ?? null,
     explain: (name: string) => ({ key: `ssl.${name}` }),
+    jvmFlags: readJvmFlags(process.env, jvmVariables.kafkaTool).properties,
   }
   const checksHost = properties.get('ssl.endpoint.identification.algorithm') !== ''
   const identity = await readTlsIdentity(values, path => readFile(path))

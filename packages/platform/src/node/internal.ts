@@ -48,6 +48,8 @@ export {
 export type { LogFile, LogFiles, TrackedLog } from '../monitoring/log-files.ts'
 export { formatProperties } from '../properties.ts'
 export { FormerNames } from '../tls/former-names.ts'
+export { trustFlags } from '../tls/jvm-trust.ts'
+export { type Purpose, renewalProblem } from '../tls/renewed-certificate.ts'
 export { isLocked } from './file-lock.ts'
 export { kerberosHostName } from './gssapi/host-names.ts'
 export {

@@ -69,12 +69,15 @@ export function tlsServer(
 
 /**
  * Node's servers drop the option `allowPartialTrustChain`, so this applies it to their context, which is in the
- * undocumented field `_sharedCreds`. `trust-stores.test.ts` fails if that stops working.
+ * undocumented field `_sharedCreds`. `trust-stores.test.ts` fails if that stops working. Bun and Deno lack the
+ * field. Their servers then accept only chains that end in a trusted root, so they trust less, and never more.
  */
 function honourPartialTrustChains(server: Server, initial: SecureContextOptions): void {
   const apply = ({ allowPartialTrustChain }: SecureContextOptions) => {
     if (allowPartialTrustChain)
-      (server as Server & { _sharedCreds: SecureContext })._sharedCreds.context.setAllowPartialTrustChain()
+      (
+        server as Server & { _sharedCreds?: SecureContext }
+      )._sharedCreds?.context?.setAllowPartialTrustChain?.()
   }
   apply(initial)
   const replace = server.setSecureContext.bind(server)

@@ -19,7 +19,7 @@ const certificateEntry = 2
 export function readJks(
   bytes: Buffer,
   passwords: { store: string | null; key: string | null },
-): { key: string | null; certificates: Buffer[] } {
+): { key: string | null; certificates: Buffer[]; anchors: Buffer[] } {
   const end = bytes.length - digestBytes
   if (passwords.store !== null) checkDigest(bytes, end, passwords.store)
   let at = 4
@@ -32,6 +32,7 @@ export function readJks(
   const text = () => take(take(2).readUInt16BE(0)).toString('utf8')
   const version = number()
   const certificates: Buffer[] = []
+  const anchors: Buffer[] = []
   const certificate = () => {
     if (version === 2) text()
     certificates.push(take(number()))
@@ -41,18 +42,21 @@ export function readJks(
     const kind = number()
     text()
     take(8)
-    if (kind === certificateEntry) certificate()
-    else if (kind === keyEntry) {
+    if (kind === certificateEntry) {
+      certificate()
+      anchors.push(certificates.at(-1)!)
+    } else if (kind === keyEntry) {
       const encrypted = take(number())
       const isFirst = key === null
       key ??= decryptKey(encrypted, passwords.key ?? passwords.store ?? '')
       const before = certificates.length
       for (let count = number(); count > 0; count--) certificate()
+      anchors.push(...certificates.slice(before, before + 1))
       // Otherwise clients would also get the certificates of another key.
       if (!isFirst) certificates.length = before
     } else throw new Error(`has an entry of the unknown kind ${kind}`)
   }
-  return { key, certificates }
+  return { key, certificates, anchors }
 }
 
 function checkDigest(bytes: Buffer, end: number, password: string): void {

@@ -25,8 +25,9 @@ export async function readKeyStore(
   return inPem(readPkcs12(bytes, passwords))
 }
 
-function inPem({ key, certificates }: { key: string | null; certificates: readonly Buffer[] }): KeyStore {
-  return { key, certificates: certificates.map(der => pemOf('CERTIFICATE', der)) }
+function inPem(store: { key: string | null; certificates: Buffer[]; anchors: Buffer[] }): KeyStore {
+  const pems = (list: readonly Buffer[]) => list.map(der => pemOf('CERTIFICATE', der))
+  return { key: store.key, certificates: pems(store.certificates), anchors: pems(store.anchors) }
 }
 
 /**

@@ -5,6 +5,11 @@ export interface KeyStore {
   readonly key: string | null
   /** The key's own certificate first, then those that signed it. */
   readonly certificates: readonly string[]
+  /**
+   * The certificates that are trusted if this is a trust store; undefined if all are. As in Java, a private key
+   * contributes only its own certificate, and not those that signed it.
+   */
+  readonly anchors?: readonly string[]
 }
 
 const block = /-{5}BEGIN ([A-Z0-9 ]{1,40})-{5}([^-]*)-{5}END \1-{5}/g

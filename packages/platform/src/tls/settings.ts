@@ -1,8 +1,10 @@
 import { ConfigError } from '../config.ts'
 import { readAlgorithms } from './algorithms.ts'
+import { jvmTrustStore, refuseRevocationChecks } from './jvm-trust.ts'
 import { inOrder, type KeyStoreType, readKeyStore } from './key-store.ts'
 import { type KeyStore, readPem } from './pem.ts'
 import type { SslValues } from './ssl-values.ts'
+import { trustWarnings } from './trust-warnings.ts'
 
 /** One side's private key and certificates, as PEM text. */
 export interface TlsIdentity {
@@ -16,6 +18,8 @@ export interface TlsIdentity {
   readonly versions: readonly string[]
   /** Names as in Java or OpenSSL. Empty: Node's choice. */
   readonly ciphers: readonly string[]
+  /** @internal Reasons why the trust store may admit nobody. */
+  readonly trustWarnings?: readonly string[]
 }
 
 export interface TlsServer extends TlsIdentity {
@@ -47,15 +51,42 @@ export async function readTlsIdentity(
   readFile: (path: string) => Promise<Buffer>,
 ): Promise<TlsIdentity> {
   const own = await readStore(values, readFile, 'keystore', ['keystore.key', 'keystore.certificate.chain'])
-  const trust = await readStore(values, readFile, 'truststore', ['truststore.certificates'])
+  const trust = await readTrust(values, readFile)
   const identity = {
     key: own?.key ?? null,
     certificates: own?.certificates ?? [],
-    trusted: trust?.certificates ?? null,
+    ...trust,
     ...readAlgorithms(values),
   }
   refuseUnusable(identity, values)
   return identity
+}
+
+async function readTrust(
+  given: SslValues,
+  readFile: (path: string) => Promise<Buffer>,
+): Promise<Pick<TlsIdentity, 'trusted' | 'trustWarnings'>> {
+  refuseRevocationChecks(given)
+  const hasOwn = ['truststore.location', 'truststore.certificates'].some(name => given.get(name) !== null)
+  const values = hasOwn ? given : jvmTrustStore(given)
+  if (values === null) return { trusted: null }
+  const path = values.get('truststore.location')
+  const { key, where } = values.explain(path === null ? 'truststore.certificates' : 'truststore.location')
+  const setting = where === undefined ? key : `${where}: ${key}`
+  let store: KeyStore
+  try {
+    store = (await readStore(values, readFile, 'truststore', ['truststore.certificates']))!
+  } catch (error) {
+    if (hasOwn || ((error as Error).cause as NodeJS.ErrnoException)?.code !== 'ENOENT') throw error
+    // The JVM falls back to its own CAs too.
+    return { trusted: null, trustWarnings: [`${setting} has no effect: ${path} does not exist`] }
+  }
+  // OpenSSL judges certificates by the machine's real time.
+  const warnings = trustWarnings(store, setting, path, Date.now())
+  return {
+    trusted: store.anchors ?? store.certificates,
+    ...(warnings.length > 0 && { trustWarnings: warnings }),
+  }
 }
 
 /** Lets OpenSSL judge the key and the cipher suites now, because its later error would name no setting. */

@@ -54,7 +54,9 @@ export async function readZooKeeperIdentity(
     const given = values.get(name)
     return given === null || (given === '' && name.endsWith('.type')) ? (derived.get(name) ?? null) : given
   }
-  return readTlsIdentity({ ...values, get }, readFile)
+  // With a trust store of its own, Apache ZooKeeper ignores the JVM's flags about trust.
+  const jvmFlags = get('truststore.location') === null ? values.jvmFlags : undefined
+  return readTlsIdentity({ ...values, get, jvmFlags }, readFile)
 }
 
 function refuseMissingChecks({ get, explain }: SslValues): void {

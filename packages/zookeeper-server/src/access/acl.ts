@@ -71,17 +71,22 @@ function parseRange(range: string): { network: string; bits: number; family: 4 |
 }
 
 /** Schemes whose identities are authenticated. In an ACL, `auth` stands for these. */
+/** The schemes that a server offers beyond the built-in ones. */
+interface Schemes {
+  readonly hasSasl: boolean
+  readonly hasCertificates?: boolean
+}
+
 const authenticating = new Set(['digest', 'sasl', 'x509'])
 
 /**
  * Converts the ACL that a client has sent to the ACL to store: removes duplicates, and replaces `auth`
- * entries with the client's own identities. Returns null if the ACL is invalid (INVALIDACL). `hasSasl` is
- * true if clients can authenticate with SASL.
+ * entries with the client's own identities. Returns null if the ACL is invalid (INVALIDACL).
  */
 export function storableAcl(
   given: readonly Acl[] | null,
   identities: readonly Id[],
-  hasSasl: boolean,
+  schemes: Schemes,
 ): Acl[] | null {
   if (given === null || given.length === 0) return null
   if (given.length === 1 && isOpen(given[0]!)) return openAcl as Acl[]
@@ -95,7 +100,7 @@ export function storableAcl(
       if (own.length === 0) return null
       for (const identity of own)
         keep({ perms: entry.perms, id: { scheme: identity.scheme, id: identity.id } })
-    } else if (scheme !== null && id !== null && isValid(scheme, id, identities, hasSasl)) {
+    } else if (scheme !== null && id !== null && isValid(scheme, id, identities, schemes)) {
       keep(entry)
     } else {
       return null
@@ -108,7 +113,12 @@ function isOpen({ perms, id }: Acl): boolean {
   return perms === 31 && id.scheme === 'world' && id.id === 'anyone'
 }
 
-function isValid(scheme: string, id: string, identities: readonly Id[], hasSasl: boolean): boolean {
+function isValid(
+  scheme: string,
+  id: string,
+  identities: readonly Id[],
+  { hasSasl, hasCertificates }: Schemes,
+): boolean {
   switch (scheme) {
     case 'world':
       return id === 'anyone'
@@ -118,7 +128,8 @@ function isValid(scheme: string, id: string, identities: readonly Id[], hasSasl:
       return parseRange(id) !== null
     case 'x509':
       // If nobody uses certificates, such an entry would only lock clients out.
-      return id !== '' && identities.some(identity => identity.scheme === 'x509')
+      if (identities.some(identity => identity.scheme === 'x509')) return id !== ''
+      return hasCertificates === true && id.includes('=')
     case 'sasl':
       return hasSasl
     default:

@@ -16,6 +16,8 @@ export interface ClientLogins {
   readonly ensembleNames?: ReadonlySet<string> | undefined
   /** Whether ACLs may name SASL users, who authenticate here or at another server. */
   readonly mayBeInAcls: boolean
+  /** @internal Whether ACLs may name certificates. */
+  readonly hasCertificates?: boolean
   /** Users who bypass all ACLs. */
   readonly superUsers: ReadonlySet<string>
   /**
@@ -86,6 +88,7 @@ export function readClientLogins(
     ensembleNames:
       ensembleNames !== undefined || hasProvider('Ensemble') ? new Set(ensembleNames) : undefined,
     mayBeInAcls: hasSasl || hasProvider('SASL'),
+    hasCertificates: hasCertificates || hasProvider('X509'),
     superUsers: new Set([...properties].filter(([key]) => superUser.test(key)).map(([, { value }]) => value)),
     requiredSchemes: requiredSchemes(values, properties, available),
     mayFail: values.allowSaslFailedClients,

@@ -87,6 +87,7 @@ export class Ordering extends Serving {
       skipAcl: values.skipACL === 'yes',
       anySaslUser: values.letAnySaslUserDoX,
       hasSasl: context.settings.logins.mayBeInAcls,
+      hasCertificates: context.settings.logins.hasCertificates === true,
       maxTxnBytes: values['jute.maxbuffer'],
       closeSessionLists: values['closeSessionTxn.enabled'],
       mayBeLocal: id => this.#mayBeLocal(id),

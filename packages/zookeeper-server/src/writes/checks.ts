@@ -68,7 +68,7 @@ export class Checks {
 
   /** Returns the ACL to store for the given one. */
   storable(given: readonly Acl[] | null, request: WriteRequest): Acl[] {
-    const acl = storableAcl(given, request.identities, this.#options.hasSasl)
+    const acl = storableAcl(given, request.identities, this.#options)
     if (acl === null) throw new Refusal(errorCode.INVALIDACL)
     return acl
   }

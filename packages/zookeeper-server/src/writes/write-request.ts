@@ -33,6 +33,8 @@ export interface WriteOptions {
   anySaslUser: string | null
   /** Whether ACLs may name SASL users. */
   hasSasl: boolean
+  /** Whether ACLs may name certificates, even if the client that sets them has none. */
+  hasCertificates?: boolean
   /** `closeSessionTxn.enabled`: whether the transaction lists the removed ephemerals. */
   closeSessionLists: boolean
   /** Whether a session that is not tracked here may be a local one, of this server or another. */

@@ -183,7 +183,7 @@ export const syntaxes: Readonly<Record<string, Syntax>> = {
       ...addresses,
     ),
     ours(id, hosts) {
-      const acl = storableAcl([{ perms: 1, id: { scheme: 'ip', id } }], [], false)
+      const acl = storableAcl([{ perms: 1, id: { scheme: 'ip', id } }], [], { hasSasl: false })
       return acl && hosts.filter(host => isAllowed(acl, 1, [{ scheme: 'ip', id: host }], null))
     },
   },

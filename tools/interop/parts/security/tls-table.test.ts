@@ -33,12 +33,12 @@ const paths = new Map<string, string>()
 
 /** Creates the stores of one side, and returns its settings by Kafka's names. */
 function settingsOf(side: Partial<Side> = {}): Settings {
-  const { own, trusted, format: type, password, settings } = { ...usualSide, ...side }
+  const { own, trusted, format: type, password, settings, isOneFile } = { ...usualSide, ...side }
   const store = (name: string, texts: Settings): Settings => {
     const path = getOrInsert(paths, JSON.stringify([type, password, texts]), () => {
       const path = join(folder, `${paths.size}.${type === 'PKCS12' ? 'p12' : type.toLowerCase()}`)
       if (type === 'PEM') writeFileSync(path, Object.values(texts).join(''))
-      else stores.push({ path, type, password, entries: { ...texts, [`ssl.${name}.type`]: 'PEM' } })
+      else stores.push({ path, type, password, entries: { ...texts, ...typesOf(texts) } })
       return path
     })
     return {
@@ -47,14 +47,22 @@ function settingsOf(side: Partial<Side> = {}): Settings {
       ...(type !== 'PEM' && { [`${name}.password`]: password }),
     }
   }
+  const ofKey = { 'ssl.keystore.key': own.key, 'ssl.keystore.certificate.chain': own.chain.join('') }
+  const ofTrust =
+    trusted.length === 0
+      ? {}
+      : { 'ssl.truststore.certificates': trusted.map(({ chain }) => chain[0]).join('') }
+  const both = { ...ofKey, ...ofTrust }
   return {
-    ...store('keystore', {
-      'ssl.keystore.key': own.key,
-      'ssl.keystore.certificate.chain': own.chain.join(''),
-    }),
-    ...store('truststore', { 'ssl.truststore.certificates': trusted.map(({ chain }) => chain[0]).join('') }),
+    ...store('keystore', isOneFile ? both : ofKey),
+    ...store('truststore', isOneFile ? both : ofTrust),
     ...settings,
   }
+}
+
+/** Declares each store that these settings fill as PEM. */
+function typesOf(texts: Settings): Settings {
+  return Object.fromEntries(Object.keys(texts).map(key => [`ssl.${key.split('.')[1]}.type`, 'PEM']))
 }
 
 const prefixed = (settings: Settings, names: Readonly<Settings> = {}): Settings =>

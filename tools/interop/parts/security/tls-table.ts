@@ -7,6 +7,8 @@ export interface Side {
   trusted: Issued[]
   /** The format of both stores. */
   format: 'PEM' | 'JKS' | 'PKCS12' | 'JCEKS'
+  /** Whether one file is both key store and trust store. */
+  isOneFile?: boolean
   password: string
   /** By Kafka's names, without `ssl.`. */
   settings: Record<string, string>
@@ -97,6 +99,23 @@ function judged(format: Side['format'], [title, trusted, own, exception]: Trust)
   ]
 }
 
+/** The own key's chain has the issuing CA, which is not trusted unless it is also imported. */
+const inOneFile: Trust[] = [
+  ['a stranger from the CA of the own key', [], leaf('admin')],
+  ['a stranger from the CA of the own key, beside another CA', [other], leaf('admin')],
+  ['a peer from the imported CA of the own key', [issuing], leaf('admin')],
+  ['a peer from another imported CA', [other], leaf('friend', { issuer: other })],
+  ['a peer with the own certificate', [], app, { mayAccept: true }],
+]
+
+function judgedWithOneFile(format: Side['format'], [title, trusted, own, exception]: Trust): Row[] {
+  const [judge, peer] = [{ trusted, format, isOneFile: true }, { own }]
+  return [
+    { title: `${title} with one ${format} file, at a server`, server: judge, client: peer, ...exception },
+    { title: `${title} with one ${format} file, at a client`, server: peer, client: judge, ...exception },
+  ]
+}
+
 const hostNames: [title: string, host: string, own: Issued][] = [
   ['a name in the subject', 'localhost', leaf('localhost', { extensions: [] })],
   ['a name in the subject, beside an address', 'localhost', leaf('localhost')],
@@ -145,6 +164,9 @@ const settings: [own: Record<string, string>, peer?: Record<string, string>, exc
 export const rows: Row[] = [
   ...(['PEM', 'JKS', 'PKCS12'] as const).flatMap(format =>
     inEveryFormat.flatMap(trust => judged(format, trust)),
+  ),
+  ...(['JKS', 'PKCS12'] as const).flatMap(format =>
+    inOneFile.flatMap(trust => judgedWithOneFile(format, trust)),
   ),
   ...inPem.flatMap(trust => judged('PEM', trust)),
   ...hostNames.map(([title, host, own]) => ({ title, host, server: { own } })),

@@ -56,7 +56,7 @@ export async function examineConfiguration(
 
 async function needsOfBroker(path: string): Promise<Needs> {
   const { readSettings } = await import('@vivarium/broker')
-  const { keytabsOf } = await import('@vivarium/broker/internal')
+  const { keytabsOf, trustWarningsOf } = await import('@vivarium/broker/internal')
   const { properties } = readJvmFlags(process.env, jvmVariables.broker)
   const settings = await readSettings(nodeDisk, path, [], properties, ownName)
   const { values, logDirs, listeners, warnings, zooKeeperAccess } = settings
@@ -88,6 +88,12 @@ async function needsOfBroker(path: string): Promise<Needs> {
   } catch (error) {
     throw concealInError(error, settings.given)
   }
+  // A store that cannot be read is only a warning here, because ZooKeeper may hold its path or its password.
+  const ofTrust = await trustWarningsOf(settings, nodeDisk).catch(error => {
+    if (!(error instanceof ConfigError)) throw error
+    return [(concealInError(error, settings.given) as Error).message]
+  })
+  warnings.push(...ofTrust)
   const connect = values['zookeeper.connect']
   if (connect !== null && settings.embeddedZooKeeper === undefined)
     findings.push(
