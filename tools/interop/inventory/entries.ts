@@ -150,7 +150,6 @@ export const entries = {
     ...refused({ 'zkCli ls -?': 'use the command help' }),
     // These tools parse the option, and refuse it afterwards.
     ...refused({
-      'kafka-configs --zookeeper': 'use --bootstrap-server',
       'kafka-storage --add-scram': 'create users with kafka-configs.sh',
     }),
     ...refused(

@@ -18,7 +18,7 @@ import {
 
 const repeated = { isRepeatable: true } as const
 const throughBrokers =
-  'this tool does not write to ZooKeeper. Use --bootstrap-server, with the credentials of a super user in --command-config'
+  'this tool does not write to ZooKeeper. Name the brokers’ principal and yours in super.users, start the brokers, and use --bootstrap-server with your credentials in --command-config'
 
 const spec = {
   name: 'kafka-acls',

@@ -68,7 +68,7 @@ export async function alterClients(
   out: Output,
 ): Promise<void> {
   const keys = [...changes.added.keys(), ...changes.deleted]
-  const scram = keys.filter(key => key in mechanismIds)
+  const scram = keys.filter(isMechanism)
   if (scram.length > 0 && scram.length < keys.length)
     throw new UsageError('Passwords and quotas cannot be changed in one command')
   if (scram.length > 0) await alterPasswords(cluster, entities, changes)
@@ -99,20 +99,29 @@ async function alterQuotas(
 async function alterPasswords(
   cluster: Cluster,
   [user, ...others]: readonly ClientEntity[],
-  { added, deleted }: Changes,
+  changes: Changes,
 ): Promise<void> {
   if (user?.type !== 'user' || !user.name || others.length > 0)
     throw new UsageError('Only a named user can have a password')
   const name = user.name
-  const changes = [...added].map(([key, text]) => {
+  for (const { password, ...options } of passwordsIn(changes))
+    await new Admin(cluster).alterUserScramCredentials(name, password, options)
+  for (const mechanism of changes.deleted)
+    await new Admin(cluster).alterUserScramCredentials(name, null, { mechanism: mechanism as ScramMechanism })
+}
+
+export function isMechanism(key: string): boolean {
+  return Object.hasOwn(mechanismIds, key)
+}
+
+export function passwordsIn({
+  added,
+}: Changes): { mechanism: ScramMechanism; password: string; iterations: number }[] {
+  return [...added].map(([key, text]) => {
     const [, iterations = '4096', password] = /^(?:iterations=(\d+),)?password=(.+)$/s.exec(text) ?? []
     if (password === undefined) throw new UsageError(`${key} needs [password=…] or [iterations=…,password=…]`)
     if (Number(iterations) < 4096 || Number(iterations) > 16_384)
       throw new UsageError('The iterations must be from 4096 to 16384')
     return { mechanism: key as ScramMechanism, password, iterations: Number(iterations) }
   })
-  for (const { password, ...options } of changes)
-    await new Admin(cluster).alterUserScramCredentials(name, password, options)
-  for (const mechanism of deleted)
-    await new Admin(cluster).alterUserScramCredentials(name, null, { mechanism: mechanism as ScramMechanism })
 }

@@ -9,7 +9,12 @@ import {
 import { errorCode } from '@vivarium/kafka-protocol'
 import { parseProperties } from '@vivarium/platform'
 import { splitList } from '@vivarium/platform/internal/base'
-import { clusterOptions, noControllerListener, withCluster } from '../../kafka-tools/client-properties.ts'
+import {
+  clusterOptions,
+  noControllerListener,
+  withCluster,
+  zooKeeperOptions,
+} from '../../kafka-tools/client-properties.ts'
 import { metadataOf } from '../../kafka-tools/cluster.ts'
 import { readableValue } from '../../kafka-tools/config-values.ts'
 import { partitionsOf } from '../../kafka-tools/offsets.ts'
@@ -19,6 +24,7 @@ import type { Output } from '../../tool/output.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
 import { alterClients, type Changes, type ClientEntity, describeClients } from './client-entities.ts'
 import { parseConfigList } from './config-list.ts'
+import type { StoredEntity } from './configs-by-zookeeper.ts'
 import { short } from './short-grammar.ts'
 
 const spec = {
@@ -62,12 +68,12 @@ const spec = {
     force: mootOption('this tool never asks for confirmation'),
     zookeeper: {
       argument: '<host:port,…>',
-      about: 'Not supported. Use --bootstrap-server.',
+      about: 'Connect to ZooKeeper instead, for SCRAM credentials and for brokers that are not running.',
     },
+    ...zooKeeperOptions,
   },
   unsupported: {
     'bootstrap-controller': noControllerListener,
-    'zk-tls-config-file': 'this tool does not connect to ZooKeeper. Use --bootstrap-server',
   },
   short,
   examples: [
@@ -102,6 +108,7 @@ export const run = tool<Name>(
   async (options, io, out) => {
     const action = options.action(['describe', 'alter'])
     checkEntityOptions(options)
+    if (options.has('zookeeper')) return throughZooKeeper(options, action, out)
     const clients = clientsOf(options)
     const topics = options.values('topic')
     const steps = topics.length > 1 ? topics.map(topic => options.replacing({ topic: [topic] })) : [options]
@@ -122,6 +129,37 @@ export const run = tool<Name>(
   // Unlike Apache's tool, do not repeat the arguments: they may contain secrets.
   (message, io) => io.stderr.write(`Error while executing config command: ${message}\n`),
 )
+
+async function throughZooKeeper(options: Given, action: 'describe' | 'alter', out: Output): Promise<void> {
+  if (options.has('bootstrap-server'))
+    throw new UsageError('Only one of --bootstrap-server and --zookeeper can be given')
+  const entity = storedEntityOf(options)
+  const changes = action === 'alter' ? await changesOf(options) : null
+  // These modules load the broker's code, which the other forms of this command do not need.
+  const { ZooKeeperTopics } = await import('../kafka-topics/topics-by-zookeeper.ts')
+  const { alterStored, describeStored } = await import('./configs-by-zookeeper.ts')
+  const store = await ZooKeeperTopics.connect(
+    options.required('zookeeper'),
+    options.value('zk-tls-config-file'),
+  )
+  try {
+    if (changes === null) await describeStored(store, entity, out)
+    else await alterStored(store, entity, changes, out)
+  } finally {
+    await store.close()
+  }
+}
+
+function storedEntityOf(options: Given): StoredEntity {
+  const clients = clientsOf(options)
+  if (clients?.length === 1 && clients[0]!.type === 'user') return { type: 'users', name: clients[0]!.name }
+  const entity = clients === null ? entityOf(options) : null
+  if (entity?.type !== 'brokers')
+    throw new UsageError(
+      'Invalid entity type, the entity type must be one of users, brokers with a --zookeeper argument. Use --bootstrap-server for the others',
+    )
+  return { type: 'brokers', name: entity.name === '' ? null : (entity.name ?? undefined) }
+}
 
 const clientTypes: Readonly<Record<string, ClientEntity['type']>> = {
   users: 'user',
@@ -149,7 +187,6 @@ function checkEntityOptions(options: Given): void {
   if (hasOther) throw new UsageError('Only users and clients can be described or altered together')
   if (new Set(clients.map(({ type }) => type)).size < clients.length)
     throw new UsageError('Each entity type can be given only once')
-  if (options.has('zookeeper')) throw new UsageError('--zookeeper is not supported: use --bootstrap-server')
 }
 
 /** Users, client ids and addresses that the options name; null if they name something else. */
@@ -179,10 +216,6 @@ function clientsOf(options: Given): ClientEntity[] | null {
 }
 
 function entityOf(options: Given): Entity {
-  if (options.has('zookeeper'))
-    throw new UsageError(
-      'Invalid entity type, the entity type must be one of users, brokers with a --zookeeper argument; this tool has neither form: use --bootstrap-server',
-    )
   const shortcuts: (Entity | null)[] = [
     options.has('topic') ? { type: 'topics', name: options.value('topic') } : null,
     options.has('group') ? { type: 'groups', name: options.value('group') } : null,

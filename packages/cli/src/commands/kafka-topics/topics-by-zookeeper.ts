@@ -18,11 +18,20 @@ import {
   writeTopic,
 } from '@vivarium/broker/metadata'
 import { nodeRandom } from '@vivarium/platform/node'
-import { errorCode, MultiError, type Operation, ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
+import {
+  type ClientAccess,
+  errorCode,
+  MultiError,
+  type Operation,
+  ZooKeeper,
+  ZooKeeperError,
+} from '@vivarium/zookeeper-client'
 import type { TopicDescription } from '../../kafka-tools/topic-description.ts'
 import { ToolError } from '../../tool/tool.ts'
 import { unlessMissing } from '../../zk-shell/errors.ts'
 import { zooKeeperAccess } from '../../zookeeper-access.ts'
+
+type EntityType = 'topics' | 'users' | 'brokers'
 
 const sessionTimeoutMs = 30_000
 const connectTimeoutMs = 15_000
@@ -39,9 +48,14 @@ export class ZooKeeperTopics {
    */
   readonly #isSecure: boolean
 
-  private constructor(zk: ZooKeeper, isSecure: boolean) {
+  readonly #connect: string
+  readonly #access: ClientAccess
+
+  private constructor(zk: ZooKeeper, connect: string, access: ClientAccess) {
+    this.#connect = connect
+    this.#access = access
     this.#zk = zk
-    this.#isSecure = isSecure
+    this.#isSecure = access.sasl !== null || access.kerberos !== undefined
   }
 
   /**
@@ -62,7 +76,7 @@ export class ZooKeeperTopics {
       await zk.close()
       throw new ToolError(`Could not connect to ZooKeeper at ${connect}: ${(error as Error).message}`)
     }
-    return new ZooKeeperTopics(zk, access.sasl !== null || access.kerberos !== undefined)
+    return new ZooKeeperTopics(zk, connect, access)
   }
 
   close(): Promise<void> {
@@ -187,15 +201,42 @@ export class ZooKeeperTopics {
     removed: readonly string[],
   ): Promise<void> {
     await this.#refuseIfMirrored(name)
-    const path = paths.config('topics', name)
+    await this.alterEntity('topics', name, added, removed)
+  }
+
+  /** The znode names of the entities of a type that have a configuration. */
+  async configuredEntities(type: EntityType): Promise<string[]> {
+    return (await this.#children(`/config/${type}`)).sort()
+  }
+
+  registeredBrokers(): Promise<string[]> {
+    return this.#children(paths.brokerIds)
+  }
+
+  async config(type: EntityType, name: string): Promise<Record<string, string>> {
+    const path = paths.config(type, name)
+    return (await this.#read(path, data => readConfig(path, data))) ?? {}
+  }
+
+  /** Changes a configuration, and notifies the brokers. It also works before the first broker has started. */
+  async alterEntity(
+    type: EntityType,
+    name: string,
+    added: ReadonlyMap<string, string>,
+    removed: readonly string[],
+  ): Promise<void> {
+    const path = paths.config(type, name)
     const current = await this.#read(path, data => readConfig(path, data))
     const configs = new Map(Object.entries(current ?? {}))
     for (const key of removed) configs.delete(key)
     for (const [key, value] of added) configs.set(key, value)
     const text = writeConfig(Object.fromEntries(configs))
+    await this.#ensureChroot()
+    // The parents are created one by one, because each has its own ACL.
+    for (const parent of ['/config', `/config/${type}`, '/config/changes']) await this.#ensure(parent)
     if (current === null) await this.#ensure(path, text)
     else await this.#zk.setData(path, text)
-    await this.#zk.create(paths.configChangePrefix, writeConfigChange(`topics/${name}`), {
+    await this.#zk.create(paths.configChangePrefix, writeConfigChange(`${type}/${name}`), {
       mode: 'persistent-sequential',
       acl: this.#acl(paths.configChangePrefix),
     })
@@ -238,6 +279,16 @@ export class ZooKeeperTopics {
 
   #acl(path: string) {
     return aclOf(path, this.#isSecure)
+  }
+
+  /** Brokers create a missing chroot, and so must a tool that runs before them. */
+  async #ensureChroot(): Promise<void> {
+    const slash = this.#connect.indexOf('/')
+    if (slash === -1 || (await this.#zk.exists('/')) !== null) return
+    const options = { withinMs: connectTimeoutMs, ...this.#access }
+    await using root = await ZooKeeper.connect(this.#connect.slice(0, slash), options)
+    const chroot = this.#connect.slice(slash)
+    await root.createRecursive(chroot, null, this.#acl(chroot))
   }
 
   /** Creates a znode and its missing parents. */
