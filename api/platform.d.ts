@@ -325,6 +325,10 @@ export interface SslValues {
         key: string;
         where?: string;
     };
+    jvmFlags?: ReadonlyMap<string, {
+        value: string;
+        where: string;
+    }> | undefined;
 }
 export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP';
 export interface Threshold {
@@ -342,6 +346,7 @@ export interface TlsIdentity {
     readonly trusted: readonly string[] | null;
     readonly versions: readonly string[];
     readonly ciphers: readonly string[];
+    readonly trustWarnings?: readonly string[];
 }
 export interface TlsServer extends TlsIdentity {
     readonly clientAuth: 'none' | 'requested' | 'required';

@@ -9,6 +9,7 @@ export interface ClientLogins {
     readonly kerberos?: $platform.KerberosOptions | undefined;
     readonly ensembleNames?: ReadonlySet<string> | undefined;
     readonly mayBeInAcls: boolean;
+    readonly hasCertificates?: boolean;
     readonly superUsers: ReadonlySet<string>;
     readonly requiredSchemes: ReadonlySet<string> | null;
     readonly mayFail: boolean;
