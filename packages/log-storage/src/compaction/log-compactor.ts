@@ -50,8 +50,11 @@ export class LogCompactor {
     try {
       await work
     } catch (error) {
-      const isOutdated =
-        !this.#log.config.cleanupPolicy.includes('compact') || this.#log.logStartOffset > logStartOffset
+      // Segments that were already before the log start offset can be deleted at any time, too.
+      const mayHaveLostSegments =
+        this.#log.logStartOffset > logStartOffset ||
+        dirtiness.cleanable.some(({ nextOffset }) => nextOffset <= logStartOffset)
+      const isOutdated = !this.#log.config.cleanupPolicy.includes('compact') || mayHaveLostSegments
       if (abort.signal.aborted || isOutdated) return
       if (signal.aborted || !(await this.#verifier.findsDamage(dirtiness.cleanable))) throw error
     } finally {
