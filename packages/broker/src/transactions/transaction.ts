@@ -220,6 +220,18 @@ export function endWithNewEpoch(
     if (!isSameOutcome) return errorCode.INVALID_TXN_STATE
     return isEnding(current) ? errorCode.CONCURRENT_TRANSACTIONS : errorCode.NONE
   }
+  if (current !== null && !isCommit && wasAbortedInLastEpoch(current, producer)) {
+    if (isEnding(current) || newProducerId < 0) return errorCode.CONCURRENT_TRANSACTIONS
+    const previous = { producerId: current.producerId, producerEpoch: lastEpoch }
+    return {
+      ...current,
+      producerId: newProducerId,
+      producerEpoch: 0,
+      previous,
+      protocol: 2,
+      updatedMs: nowMs,
+    }
+  }
   const error = checkProducer(current, producer)
   if (current === null || error !== errorCode.NONE) return error
   if (isEnding(current)) return errorCode.CONCURRENT_TRANSACTIONS
@@ -253,6 +265,18 @@ function hasEnded(current: Transaction, { producerId, producerEpoch }: ProducerI
     return current.previous.producerId === producerId && producerEpoch === lastEpoch
   const hasSuccessor = current.producerEpoch <= lastEpoch || current.nextProducerId >= 0
   return hasSuccessor && current.producerEpoch === producerEpoch + 1
+}
+
+/**
+ * Whether the coordinator has aborted the transaction of this producer's last epoch, for example after its timeout.
+ * The producer would go on with the next epoch, but there is none, so it needs a new producer id.
+ */
+function wasAbortedInLastEpoch(
+  current: Transaction,
+  { producerId, producerEpoch }: ProducerIdentity,
+): boolean {
+  const isOwn = current.producerId === producerId && producerEpoch === lastEpoch
+  return isOwn && current.producerEpoch > lastEpoch && current.status.endsWith('Abort')
 }
 
 /** Completes an ending transaction, once all partitions have its marker. */

@@ -136,6 +136,21 @@ test('a producer that missed its new producer id may ask again, but only with it
   assert.equal(initialize(renewed, { producerId: 5, producerEpoch: 0 }), errorCode.PRODUCER_FENCED)
 })
 
+test('a producer whose transaction has timed out in its last epoch gets a new producer id when it aborts', () => {
+  const last = { ...ongoing(), producerId: 5, producerEpoch: decide.lastEpoch }
+  const aborting = decide.fence(last, 0)
+  assert.equal(decide.endWithNewEpoch(aborting, last, false, -1, 0), errorCode.CONCURRENT_TRANSACTIONS)
+  const aborted = decide.complete(aborting, 0)
+  assert.equal(decide.endWithNewEpoch(aborted, last, true, 900, 0), errorCode.PRODUCER_FENCED)
+  const renewed = stored(decide.endWithNewEpoch(aborted, last, false, 900, 0))
+  assert.deepEqual(decide.successor(renewed), { producerId: 900, producerEpoch: 0 })
+  assert.equal(decide.endWithNewEpoch(renewed, last, false, -1, 0), errorCode.NONE)
+  assert.equal(
+    decide.endWithNewEpoch(stored(initialize(aborted)), last, false, -1, 0),
+    errorCode.INVALID_PRODUCER_ID_MAPPING,
+  )
+})
+
 test('a replaced producer cannot obtain the epoch of its successor by recovering or aborting', () => {
   const first = stored(initialize(null))
   const second = stored(initialize(first))
