@@ -229,6 +229,34 @@ test('half of the bound is reserved for clients that have read everything', () =
   assert.equal(pipelining.isWoken, true)
 })
 
+test('room goes to the client that has waited longest, and not back to the clients that have freed it', () => {
+  const { unsent, connect, pass } = serverWithBound()
+  const served: string[] = []
+  const pipelining = (name: string) => {
+    const socket = connect(name)
+    const serve = () => {
+      while (unsent.hasRoomFor(socket)) {
+        socket.reply(maxBytes / 2)
+        served.push(name)
+      }
+      unsent.whenRoom(socket, serve)
+    }
+    serve()
+    return socket
+  }
+  const sockets = new Map(['a', 'b', 'c', 'd'].map(name => [name, pipelining(name)]))
+  // The link delivers the oldest reply in each second.
+  let delivered = 0
+  pass(10, () => {
+    const name = served[delivered]
+    if (name === undefined) return
+    sockets.get(name)!.pendingBytes = 0
+    delivered++
+  })
+  // The second requests of a and b have waited longer than the first requests of c and d.
+  assert.equal(served.slice(0, 10).join(''), 'ababcdabcd')
+})
+
 test('equal replies count once until the last client has read them, unless TLS copies them', () => {
   const { unsent, connect, pass } = serverWithBound()
   const readers = [connect('first'), connect('second'), connect('third')]

@@ -10,6 +10,9 @@
  *     1/2    large replies wait, if their client still has unread bytes
  *     1      all large replies wait
  *
+ * Waiting clients get room in the order in which they began to wait. Otherwise a client that pipelines its requests
+ * would take back the room that it has just freed, and the others would receive nothing until their timeouts.
+ *
  * A connection is closed in only three cases:
  * - A reply is waiting, and the client has read nothing for as long as its own timeout.
  * - A client that has read everything is waiting, and almost none of the bytes have moved for 5 s. A thin link
@@ -59,6 +62,9 @@ export class UnsentBytes {
   #ownBytes = 0
   #forcedBytes = 0
   readonly #waiting = new Map<Socket, { listener: () => void; hadBacklog: boolean }>()
+  /** Each client's place in the queue for room. It keeps that place until it gets a large reply. */
+  readonly #places = new WeakMap<Socket, number>()
+  #nextPlace = 0
   #timer: Timer | null = null
 
   constructor(clock: Clock, maxBytes: number) {
@@ -89,6 +95,7 @@ export class UnsentBytes {
   whenRoom(socket: Socket, listener: () => void): () => void {
     const waiter = { listener, hadBacklog: socket.pendingBytes > 0 }
     this.#waiting.set(socket, waiter)
+    if (!this.#places.has(socket)) this.#places.set(socket, this.#nextPlace++)
     this.#planCheck()
     return () => {
       if (this.#waiting.get(socket) === waiter) this.#waiting.delete(socket)
@@ -123,6 +130,7 @@ export class UnsentBytes {
       backlog: new Backlog(socket, this.#shared, nowMs),
     }
     this.#entries.set(socket, entry)
+    if (written >= minSharedBytes) this.#places.delete(socket)
     this.#change(entry, backlog => {
       backlog.add(written, forced, shared)
       backlog.update(nowMs)
@@ -177,9 +185,16 @@ export class UnsentBytes {
     const blocked = [...this.#waiting.keys()].filter(socket => !this.hasRoomFor(socket))
     const isStarving = blocked.some(({ pendingBytes }) => pendingBytes === 0)
     if (blocked.length > 0) this.#closeStalled(nowMs, isStarving && this.#isAtStandstill(nowMs))
-    for (const [socket, { hadBacklog }] of this.#waiting)
-      if (this.hasRoomFor(socket) || (hadBacklog && socket.pendingBytes === 0)) this.#wake(socket)
+    this.#wakeInOrder()
     this.#planCheck()
+  }
+
+  #wakeInOrder(): void {
+    const ready: Socket[] = []
+    for (const [socket, { hadBacklog }] of this.#waiting)
+      if (this.hasRoomFor(socket) || (hadBacklog && socket.pendingBytes === 0)) ready.push(socket)
+    const placeOf = (socket: Socket) => this.#places.get(socket) ?? this.#nextPlace
+    for (const socket of ready.sort((a, b) => placeOf(a) - placeOf(b))) this.#wake(socket)
   }
 
   /** Returns the current time. */
