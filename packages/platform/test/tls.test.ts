@@ -71,6 +71,32 @@ test('TLS servers know clients by the name in their certificate', async () => {
   assert.equal(await server.visit(identity(null)), 'hello undefined')
 })
 
+test('a TLS connection shows that its peer is reading, before a large write has completed', async t => {
+  const { promise: accepted, resolve } = Promise.withResolvers<Connection>()
+  const tls = { ...identity(broker), clientAuth: 'none', onRefused: () => {} } as const
+  const listener = await nodeNetwork.listen({ host: '127.0.0.1', port: 0 }, resolve, { tls })
+  const reader = await nodeNetwork.connect(listener.address, {
+    timeoutMs: 10_000,
+    tls: { ...identity(null), checksHost: true },
+  })
+  const writer = await accepted
+  t.after(() => {
+    for (const connection of [reader, writer]) connection.destroy()
+    return listener.close()
+  })
+  // The write is much larger than the kernel's buffers.
+  const sizeBytes = 64 * 1024 * 1024
+  const unwritten = new Set<number | undefined>()
+  let receivedBytes = 0
+  reader.onData = ({ length }) => {
+    receivedBytes += length
+    if (writer.pendingBytes === sizeBytes) unwritten.add(writer.unwrittenBytes)
+  }
+  writer.writeNow(Buffer.alloc(sizeBytes))
+  await untilTrue(() => receivedBytes === sizeBytes)
+  assert.ok(unwritten.size > 2, `the unwritten bytes were ${[...unwritten]}`)
+})
+
 test('a client that does not finish the handshake is disconnected', async () => {
   const { promise: refusal, resolve: onRefused } = Promise.withResolvers<string>()
   const tls = {

@@ -182,8 +182,10 @@ class NodeConnection implements Connection {
   }
 
   get unwrittenBytes(): number {
-    const socket = this.#socket as Socket & { _handle: { writeQueueSize?: number } | null }
-    return socket._handle?.writeQueueSize ?? 0
+    type Handle = { writeQueueSize?: number; _parent?: Handle }
+    const handle = (this.#socket as Socket & { _handle: Handle | null })._handle
+    // The queue of a TLS handle shrinks only when a whole write has completed, so ask the TCP handle below it.
+    return (handle?._parent ?? handle)?.writeQueueSize ?? 0
   }
 
   get unacknowledgedBytes(): number | undefined {
