@@ -103,8 +103,9 @@ async function fetchAll(
     let leftRecords = request.maxRecords
     let lacksRoom = false
     const mayExceed = (sizeBytes: number) => {
-      lacksRoom ||= !memory.hasRoomFor(sizeBytes)
-      return !lacksRoom
+      const hasRoom = memory.hasRoomFor(sizeBytes)
+      lacksRoom ||= !hasRoom
+      return hasRoom
     }
     for (const id of [...session.partitions.values()]) {
       const topic = metadata.topicName(id.topicId)
@@ -145,7 +146,9 @@ async function fetchAll(
     }
     if (fetched.length > 0 || leftMs <= 0) return fetched
     memory.finish()?.release()
-    await oneHasRecords(lacksRoom ? [{ wait: wake => memory.whenRoom(wake) }] : open, clock, leftMs)
+    // While a large batch waits for room, another partition may get a small one.
+    const room = { wait: (wake: () => void) => memory.whenRoom(wake) }
+    await oneHasRecords(lacksRoom ? [room, ...open] : open, clock, leftMs)
   }
 }
 

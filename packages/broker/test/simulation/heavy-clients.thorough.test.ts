@@ -17,12 +17,14 @@ import {
   fetch,
   findCoordinator,
   type Infer,
+  incrementalAlterConfigs,
   offsetFetch,
   produce,
 } from '@vivarium/kafka-protocol'
 import { World } from '@vivarium/simulator'
 import { brokerPort, clusterOf, during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { workloadOf } from '../../src/requests/workload.ts'
+import { loneBroker, StoredWorker } from './stored-share-groups.ts'
 
 const range = (length: number) => Array.from({ length }, (_, at) => at)
 
@@ -104,6 +106,45 @@ test('without room, large responses wait, while small ones and replication go on
   unsent.reservedBytes -= takenBytes
   await during(world, 'both are answered', Promise.all(waiting))
   assert.deepEqual([Math.min(...sizes), Math.max(...sizes) > 900_000], [50, true])
+  await world.pass(1_000)
+  assert.equal(unsent.reservedBytes, 0)
+})
+
+test('without room, a share fetch leaves a large batch alone, and gets small ones at once', async () => {
+  const cluster = loneBroker()
+  const { world } = cluster
+  await start(cluster)
+  const worker = new StoredWorker(cluster)
+  const prepare = async () => {
+    await worker.create('jobs', 2, 1, { 'retention.ms': '-1', 'segment.bytes': String(2 ** 26) })
+    await worker.ask(1, findCoordinator, 1, { key: 'workers', keyType: 0 })
+    const configs = [{ name: 'share.auto.offset.reset', configOperation: 0, value: 'earliest' }]
+    await worker.ask(1, incrementalAlterConfigs, 1, {
+      resources: [{ resourceType: 32, resourceName: 'workers', configs }],
+    })
+    await worker.write(1, 'jobs', 0, 'x'.repeat(900_000))
+    await worker.beat()
+  }
+  await during(world, 'the worker has joined', prepare())
+  const { unsent } = workloadOf(cluster.brokers[0]!.broker!)
+  const takenBytes = 2 ** 30
+  unsent.reservedBytes += takenBytes
+  assert.deepEqual(await during(world, 'a fetch ends empty', worker.take()), [])
+
+  /** Returns the records that a waiting fetch gets long before its `maxWaitMs` of 500. */
+  const takenAfter = async (event: () => unknown) => {
+    let taken: string[] = []
+    const taking = worker.take().then(records => (taken = records))
+    await world.pass(100)
+    event()
+    await world.pass(200)
+    const early = taken
+    await during(world, 'the fetch ends', taking)
+    return early
+  }
+  const producer = new StoredWorker(cluster, '10.0.4.2')
+  assert.deepEqual(await takenAfter(() => producer.write(1, 'jobs', 1, 'job')), ['1:0×1'])
+  assert.deepEqual(await takenAfter(() => (unsent.reservedBytes -= takenBytes)), ['0:0×1'])
   await world.pass(1_000)
   assert.equal(unsent.reservedBytes, 0)
 })

@@ -44,8 +44,8 @@ export class StoredWorker extends Administrator {
   #sessionEpoch = 0
   #topicId = ''
 
-  constructor(cluster: SimulatedCluster) {
-    super('10.0.4.1', cluster, new Set())
+  constructor(cluster: SimulatedCluster, host = '10.0.4.1') {
+    super(host, cluster, new Set())
   }
 
   /** Sends heartbeats until it has partitions. Fails if the group does not know it by its epoch. */
@@ -83,14 +83,16 @@ export class StoredWorker extends Administrator {
       batchSize: 100,
       topics: [{ topicId: this.#topicId, partitions }],
     })
-    return answer!.responses[0]!.partitions.flatMap(({ partitionIndex, acquiredRecords }) =>
-      acquiredRecords.flatMap(({ firstOffset, lastOffset, deliveryCount }) =>
-        Array.from(
-          { length: lastOffset - firstOffset + 1 },
-          (_, i) => `${partitionIndex}:${firstOffset + i}×${deliveryCount}`,
+    return answer!.responses
+      .flatMap(({ partitions }) => partitions)
+      .flatMap(({ partitionIndex, acquiredRecords }) =>
+        acquiredRecords.flatMap(({ firstOffset, lastOffset, deliveryCount }) =>
+          Array.from(
+            { length: lastOffset - firstOffset + 1 },
+            (_, i) => `${partitionIndex}:${firstOffset + i}×${deliveryCount}`,
+          ),
         ),
-      ),
-    )
+      )
   }
 
   async acknowledge(partitionIndex: number, offset: number, type: number): Promise<void> {
