@@ -6,9 +6,10 @@ import { test } from 'node:test'
 import { buildBatch, decodeRecords, encodeStored, endTxnMarker } from '@vivarium/kafka-protocol'
 import { createLog, silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk } from '@vivarium/platform/node'
-import { compactInline } from '../src/compaction/compaction.ts'
+import { type Compact, compactInline } from '../src/compaction/compaction.ts'
 import { LogCleaner } from '../src/compaction/log-cleaner.ts'
 import { compactInThreads, LogDirectory, type PartitionLog, type TopicLogConfig } from '../src/index.ts'
+import type { LogCatalogue } from '../src/log-catalogue.ts'
 import { superfluousSnapshots } from '../src/producers/producer-snapshots.ts'
 import { SimulatedDirectory, smallLog } from './simulated-directory.ts'
 
@@ -56,6 +57,12 @@ class CompactedLog {
     )
   }
 
+  /** Advances the log start offset without deleting segments, whose deletion can lag behind it. */
+  raiseStartOnly(offset: number): void {
+    const { catalogue } = this.log as unknown as { catalogue: LogCatalogue }
+    catalogue.raiseStart(offset)
+  }
+
   /** Fills the last segment, so that everything before it can be compacted, and then compacts. */
   async compact(allowed = budget): Promise<void> {
     this.append(`filler=${'.'.repeat(300)}`)
@@ -98,6 +105,35 @@ test('the newest record of each key stays, at its offset', async () => {
   t.append('c=2 a=3')
   await t.compact()
   assert.equal(await t.contents(), '4:b=2 5:d=1 7:c=2 8:a=3')
+})
+
+for (const when of ['before', 'during'])
+  test(`a compaction that loses its segments ends without an error, if the log start offset rose ${when} it`, async () => {
+    const t = await CompactedLog.open()
+    const { log, directory } = t
+    for (const key of ['a', 'a', 'b', 'b', 'filler']) t.append(`${key}=${'.'.repeat(300)}`)
+    await directory.run(log.flush())
+    log.highWatermark = log.logEndOffset
+    if (when === 'before') t.raiseStartOnly(2)
+    const { disk, clock } = directory.doors
+    const compactAfterDeletion: Compact = async (...job) => {
+      await log.deleteRecordsBefore(2)
+      return compactInline(disk, clock)(...job)
+    }
+    await directory.run(log.compact(compactAfterDeletion, budget, new AbortController().signal))
+    await t.compact()
+    assert.equal(await t.contents(), `3:b=${'.'.repeat(300)}`)
+  })
+
+test('a failed compaction is reported while the segments before the log start offset still exist', async () => {
+  const t = await CompactedLog.open()
+  const { log, directory } = t
+  for (const key of ['a', 'a', 'b', 'filler']) t.append(`${key}=${'.'.repeat(300)}`)
+  await directory.run(log.flush())
+  log.highWatermark = log.logEndOffset
+  t.raiseStartOnly(2)
+  const fail: Compact = () => Promise.reject(new Error('ENOSPC'))
+  await assert.rejects(directory.run(log.compact(fail, budget, new AbortController().signal)), /ENOSPC/)
 })
 
 test('compaction leaves one producer snapshot for each segment, and removes older leftovers', async () => {

@@ -51,9 +51,10 @@ export class LogCompactor {
       await work
     } catch (error) {
       // Segments that were already before the log start offset can be deleted at any time, too.
+      const firstBaseOffset = this.#internals.catalogue.segments[0]!.baseOffset
       const mayHaveLostSegments =
         this.#log.logStartOffset > logStartOffset ||
-        dirtiness.cleanable.some(({ nextOffset }) => nextOffset <= logStartOffset)
+        dirtiness.cleanable.some(({ baseOffset }) => baseOffset < firstBaseOffset)
       const isOutdated = !this.#log.config.cleanupPolicy.includes('compact') || mayHaveLostSegments
       if (abort.signal.aborted || isOutdated) return
       if (signal.aborted || !(await this.#verifier.findsDamage(dirtiness.cleanable))) throw error
