@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { avro, schemaRegistry } from '../src/formats/avro.ts'
+import { json } from '../src/formats/index.ts'
 import {
   errorCodes,
   GroupConsumer,
@@ -200,6 +201,59 @@ test(
     const values = Array.from({ length: 200 }, (_, i) => `${i}`.padEnd(100))
     await sendAll(values)
     assert.deepEqual(await scene.values('out'), values)
+  }),
+)
+
+const invalidRecords = {
+  invalid: { topic: 'out', value: 7 as never },
+  unserializable: { topic: topic('out', { value: json() }), value: 7n } as never,
+}
+for (const [flaw, record] of Object.entries(invalidRecords))
+  test(
+    `a transaction goes on without an ${flaw} record only if the program has awaited the error`,
+    simulated(async scene => {
+      await scene.topicWith('out', 0)
+      const producer = new TransactionalProducer(scene.cluster, { transactionalId: 't' })
+      const ignore = () => {}
+      const around = (value: string, handle: (sent: Promise<void>) => unknown) =>
+        producer.transaction(async transaction => {
+          const first = transaction.send({ topic: 'out', value })
+          await handle(transaction.send(record))
+          await Promise.all([first, transaction.send({ topic: 'out', value }).catch(ignore)])
+        })
+      await around('a', async sent => {
+        try {
+          await sent
+        } catch {
+          // The program skips the record.
+        }
+      })
+      await assert.rejects(around('x', ignore))
+      await assert.rejects(around('x', sent => void sent.catch(ignore).finally(ignore)))
+      await assert.rejects(around('x', sent => sent))
+      await around('b', sent => sent.finally(ignore).catch(ignore))
+      await around('c', sent => Promise.allSettled([sent]))
+      await around('d', sent => scene.sleep(100).then(() => sent.catch(ignore)))
+      assert.deepEqual(await scene.values('out'), [...'aabbccdd'])
+    }),
+  )
+
+test(
+  'with exactlyOnce, a handler may catch the error of an invalid output and send another',
+  simulated(async scene => {
+    await Promise.all([scene.topicWith('in', 3), scene.topicWith('out', 0), scene.topicWith('dead', 0)])
+    const producer = new TransactionalProducer(scene.cluster, { transactionalId: 't' })
+    const consumer = new GroupConsumer(scene.cluster, { ...source, topics: ['in'] })
+    const loop = consumer.eachRecord(
+      ({ offset }) =>
+        producer
+          .send(invalidRecords.invalid)
+          .catch(() => producer.send({ topic: 'out', value: `${offset}` })),
+      { exactlyOnce: producer, retries: 0, deadLetters: 'dead' },
+    )
+    await scene.waitFor(async () => (await scene.committed('g'))[0] === 3)
+    await Promise.all([consumer.close(), loop])
+    assert.deepEqual([await scene.values('out'), await deadKeys(scene)], [[...'012'], []])
   }),
 )
 

@@ -18,6 +18,7 @@ import type {
 import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
 import type { PartitionResult, RecordMetadata } from './delivery.ts'
 import { expiryAdvice, type Identity, requestIdentity } from './identity.ts'
+import { InvalidSends } from './invalid-sends.ts'
 import type { OneOrMany, RecordInput, RecordsInput } from './outgoing.ts'
 import { Producer } from './producer.ts'
 import { type ProducerOptions, producerOptionNames } from './producer-options.ts'
@@ -78,8 +79,9 @@ export class TransactionalProducer extends Producer {
   #lastTransaction: Promise<unknown> = Promise.resolve()
   /** Whether the abort after a failed call of `transaction` has failed, too. */
   #mustAbort = false
-  /** Calls of `sendOffsets` and `commit` that are running, and calls of `send` that are about to reject. */
+  /** Calls of `sendOffsets` and `commit` that are running. */
   readonly #calls = new Set<Promise<void>>()
+  readonly #invalidSends = new InvalidSends()
 
   constructor(cluster: Cluster, options: TransactionOptions) {
     checkOptionNames(cluster, 'TransactionalProducer', options, optionNames)
@@ -197,6 +199,9 @@ export class TransactionalProducer extends Producer {
   /**
    * Like `Producer.send`. Calls need not be awaited: if their records are not written, the commit fails. A full
    * buffer refuses no call, so await `ready` to keep within `maxBufferedBytes`.
+   *
+   * A call with an invalid or unserializable record writes nothing. If you await that call and catch its error,
+   * the transaction can go on, unless the call had to load a schema from the registry first.
    */
   override send(records: OneOrMany<RecordInput<OutgoingRecord>>): Promise<void>
   override send<K = never, V = never>(records: RecordsInput<K, V>): Promise<void>
@@ -232,16 +237,8 @@ export class TransactionalProducer extends Producer {
     const scopeError = this.#checkScope()
     if (scopeError !== null) return Promise.reject(scopeError)
     const before = this.accepted
-    const { round } = this.sender
-    const sent = send()
-    // The records are invalid, and the transaction would be incomplete without them.
-    if (this.accepted === before)
-      void this.#track(
-        sent.then(
-          () => {},
-          error => this.sender.refuse(blameRecord(error), round),
-        ),
-      )
+    const call = send()
+    const sent = this.accepted > before ? call : this.#invalidSends.add(call)
     // Prevent an unhandled rejection, for which Node would terminate the application. The application need
     // not await this promise: it gets the same error from `commit`, or it aborts the transaction
     // deliberately.
@@ -304,7 +301,9 @@ export class TransactionalProducer extends Producer {
 
   async #commitAll(): Promise<void> {
     const { round } = this.sender
+    const invalidSend = this.#invalidSends.take()
     try {
+      if (invalidSend !== null) await invalidSend.catch(error => Promise.reject(blameRecord(error)))
       if (this.#calls.size > 0) await Promise.allSettled(this.#calls)
       const problem = await this.placed()
       if (problem !== null) throw problem
@@ -394,6 +393,7 @@ export class TransactionalProducer extends Producer {
   /** Returns false if the transaction was committed. */
   async #abortAll(): Promise<boolean> {
     if (this.#fenced !== null) throw this.#fenced
+    void this.#invalidSends.take()
     await this.sender.abandon(new KafkaError('the transaction was aborted'))
     let isCommitted = false
     try {
