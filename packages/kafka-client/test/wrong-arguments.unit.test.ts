@@ -11,6 +11,8 @@ import {
   Producer,
   readTopics,
 } from '../src/index.ts'
+import { deny, withAcls } from './refusals.ts'
+import { simulated } from './simulated.ts'
 
 test('wrong arguments that a type checker would find are refused at once, with the right form', async () => {
   // No broker has this address. A call that tried to reach one would wait.
@@ -77,3 +79,46 @@ test('wrong arguments that a type checker would find are refused at once, with t
       `${message}`,
     )
 })
+
+test(
+  'destructive admin calls refuse an argument that would change something else than it names',
+  simulated(
+    async scene => {
+      const { admin } = scene
+      const loose = (value: unknown) => value as never
+      await scene.topicWith('a', 3)
+      await deny(admin, '10.0.9.9', { resourceType: 'TOPIC', resourceName: 'a', operation: 'READ' })
+      await admin.alterConsumerGroupOffsets('g', [{ topic: 'a', partition: 0, offset: loose('2') }])
+      const acls = await admin.describeAcls()
+      const wholeTopic = loose([{ topic: 'a', replicas: [1] }])
+      const noOffset = [{ topic: 'a', partition: 0, offset: Number.NaN }]
+      const calls: [() => Promise<unknown>, RegExp][] = [
+        [() => admin.deleteAcls(loose([acls[0]])), /takes one filter .*, not an array/],
+        [() => admin.deleteAcls(loose([])), /not an array/],
+        [() => admin.deleteAcls(loose('User:anna')), /not the string User:anna/],
+        [() => admin.deleteAcls(loose(Promise.resolve(acls[0]))), /not an object of the class Promise/],
+        [() => admin.deleteAcls(loose({ filters: [acls[0]] })), /has no field filters/],
+        [() => admin.deleteAcls(loose({ resourceName: 'a', user: 'anna' })), /has no field user/],
+        [() => admin.deleteAcls(loose({ principal: undefined })), /principal is undefined.*every ACL/],
+        [
+          () => admin.alterClientQuotas(loose({ user: undefined }), { producer_byte_rate: 1 }),
+          /user is undefined/,
+        ],
+        [
+          () => admin.alterClientQuotas({ user: 'anna' }, loose({ producer_byte_rate: undefined })),
+          /rate is undefined/,
+        ],
+        [() => admin.deleteConsumerGroupOffsets('g', wholeTopic), /partition of item 0 is undefined/],
+        [() => admin.alterPartitionReassignments(wholeTopic), /partition of item 0 is undefined/],
+        [() => admin.electLeaders(wholeTopic, { isUnclean: true }), /partition of item 0 is undefined/],
+        [() => admin.alterConsumerGroupOffsets('g', noOffset), /offset of item 0 is the number NaN/],
+        [() => admin.alterShareGroupOffsets('q', noOffset), /offset of item 0 is the number NaN/],
+      ]
+      for (const [call, message] of calls) await assert.rejects(call, message)
+      assert.deepEqual([await admin.describeAcls(), await scene.committed('g')], [acls, [2]])
+      assert.deepEqual(await admin.deleteAcls(loose({ ...acls[0], note: 'harmless' })), [acls[0]])
+      assert.deepEqual(await admin.deleteAcls({}), [acls[1]])
+    },
+    { settings: withAcls },
+  ),
+)

@@ -4,6 +4,7 @@ import {
   describeAcls,
 } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../cluster/cluster.ts'
+import { describe } from '../common/checks.ts'
 import { check, KafkaError } from '../common/errors.ts'
 
 /** Kafka's names and numbers. */
@@ -74,6 +75,7 @@ export async function listAcls(cluster: Cluster, filter: AclFilter = {}): Promis
 
 /** Deletes all ACLs that match, and returns them. */
 export async function deleteAcls(cluster: Cluster, filter: AclFilter): Promise<Acl[]> {
+  checkFilter(filter)
   const { filterResults } = await cluster.controller(
     deleteAclsApi,
     { filters: [requestOf(filter)] },
@@ -84,6 +86,26 @@ export async function deleteAcls(cluster: Cluster, filter: AclFilter): Promise<A
   for (const acl of matchingAcls)
     check(acl.errorCode, `deleting an ACL of ${acl.principal}`, acl.errorMessage)
   return matchingAcls.map(aclOf)
+}
+
+const filterFields = [...Object.keys(words), 'resourceName', 'principal', 'host'] as (keyof AclFilter)[]
+
+/** An omitted field matches any value, so a malformed filter would delete more ACLs than its author meant to. */
+function checkFilter(filter: AclFilter): void {
+  if (Object.prototype.toString.call(filter) !== '[object Object]')
+    throw new KafkaError(
+      `deleteAcls takes one filter such as { principal: 'User:anna' }, not ${describe(filter)}; call it once for each filter`,
+    )
+  const given = filterFields.filter(field => (filter[field] ?? null) !== null)
+  if (given.length === filterFields.length) return
+  const names = Object.keys(filter) as (keyof AclFilter)[]
+  const unknown = names.find(name => !filterFields.includes(name))
+  if (unknown !== undefined)
+    throw new KafkaError(`an ACL filter has no field ${unknown}; its fields are ${filterFields.join(', ')}`)
+  if (given.length === 0 && names.length > 0)
+    throw new KafkaError(
+      `the filter's ${names[0]} is ${describe(filter[names[0]!])}, so it would match every ACL; pass {} to delete them all`,
+    )
 }
 
 function requestOf(filter: AclFilter) {

@@ -4,7 +4,7 @@ import { commitOffsets, committedOffsets } from '../cluster/group-offsets.ts'
 import type { TopicInfo } from '../cluster/known-topics.ts'
 import { listOffsets, type OffsetSpec } from '../cluster/log-offsets.ts'
 import { needShareGroups } from '../cluster/share-support.ts'
-import { checkNames } from '../common/checks.ts'
+import { checkNames, checkWholeNumbers } from '../common/checks.ts'
 import type { PartitionOffset, TopicPartition } from '../common/records.ts'
 import * as acls from './acls.ts'
 import * as configs from './configs.ts'
@@ -283,7 +283,8 @@ export class Admin {
    *
    * @example await admin.alterConsumerGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 0 }])
    */
-  alterConsumerGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void> {
+  async alterConsumerGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void> {
+    checkWholeNumbers(offsets, 'partition', 'offset')
     return commitOffsets(this.#cluster, offsets, { groupId })
   }
 
@@ -292,7 +293,8 @@ export class Admin {
    *
    * @throws {PartitionsError} GROUP_SUBSCRIBED_TO_TOPIC if a member is still subscribed to a topic.
    */
-  deleteConsumerGroupOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<void> {
+  async deleteConsumerGroupOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<void> {
+    checkWholeNumbers(partitions, 'partition')
     return groups.deleteOffsets(this.#cluster, groupId, partitions)
   }
 
@@ -315,7 +317,8 @@ export class Admin {
    * @throws {ServerError} NON_EMPTY_GROUP if the group has members.
    * @example await admin.alterShareGroupOffsets('mailers', [{ topic: 'mails', partition: 0, offset: 0 }])
    */
-  alterShareGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void> {
+  async alterShareGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void> {
+    checkWholeNumbers(offsets, 'partition', 'offset')
     return shareGroups.resetShareGroup(this.#cluster, groupId, offsets)
   }
 
@@ -337,7 +340,8 @@ export class Admin {
    * @example
    * await admin.alterPartitionReassignments([{ topic: 'orders', partition: 0, replicas: [2, 3, 4] }])
    */
-  alterPartitionReassignments(changes: readonly reassignments.PartitionReassignment[]): Promise<void> {
+  async alterPartitionReassignments(changes: readonly reassignments.PartitionReassignment[]): Promise<void> {
+    checkWholeNumbers(changes, 'partition')
     return reassignments.reassignPartitions(this.#cluster, changes)
   }
 
@@ -351,10 +355,11 @@ export class Admin {
    *
    * @example const failed = (await admin.electLeaders(null)).filter(({ error }) => error !== null)
    */
-  electLeaders(
+  async electLeaders(
     partitions: readonly TopicPartition[] | null,
     options?: { isUnclean?: boolean },
   ): Promise<reassignments.Election[]> {
+    checkWholeNumbers(partitions ?? [], 'partition')
     return reassignments.electLeaders(this.#cluster, partitions, options)
   }
 
@@ -409,6 +414,8 @@ export class Admin {
   /**
    * Deletes and returns all ACLs that match the filter. An omitted field matches any value.
    *
+   * @throws {KafkaError} If the filter would match too much by mistake: it is an array, has an unknown field, or
+   *   has only undefined values. The filter `{}` deletes all ACLs.
    * @example await admin.deleteAcls({ principal: 'User:anna' })
    */
   deleteAcls(filter: acls.AclFilter): Promise<acls.Acl[]> {

@@ -1,6 +1,6 @@
 import { alterClientQuotas, describeClientQuotas } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../cluster/cluster.ts'
-import { check } from '../common/errors.ts'
+import { check, KafkaError } from '../common/errors.ts'
 
 /**
  * The clients to which a quota applies. A null name selects the default quota, which applies to all clients
@@ -37,6 +37,12 @@ export async function alterQuotas(
   entity: QuotaEntity,
   limits: Readonly<Record<string, number | null>>,
 ): Promise<void> {
+  // The request would turn an undefined name into the default entity, and an undefined limit into 0.
+  const unset = [...Object.entries(entity), ...Object.entries(limits)].find(
+    ([, value]) => value === undefined,
+  )
+  if (unset !== undefined)
+    throw new KafkaError(`the quota's ${unset[0]} is undefined; give it a value or null, or omit it`)
   const parts = Object.entries(entity).map(([entityType, entityName]) => ({ entityType, entityName }))
   const ops = Object.entries(limits).map(([key, value]) => ({
     key,

@@ -73,3 +73,17 @@ export function checkOffset(call: string, { offset }: { offset: unknown }): void
   if (!Number.isSafeInteger(offset) || (offset as number) < 0)
     throw new KafkaError(`the offset for ${call} is ${describe(offset)}; it takes a whole number from 0`)
 }
+
+/**
+ * Throws a KafkaError if an item lacks a whole number in one of `fields`. Without this check, a request would have
+ * 0 instead, and so change partition 0 or rewind a group. Numeric strings are encoded correctly, so they pass.
+ */
+export function checkWholeNumbers<T>(items: readonly T[], ...fields: (keyof T & string)[]): void {
+  if (!Array.isArray(items)) return
+  for (const [i, item] of items.entries())
+    for (const field of fields)
+      if (!Number.isInteger(Number(item?.[field] ?? Number.NaN)))
+        throw new KafkaError(
+          `the ${field} of item ${i} is ${describe(item?.[field])}; it takes a whole number`,
+        )
+}
