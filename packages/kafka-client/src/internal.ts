@@ -42,6 +42,7 @@ export {
   PartitionReader,
 } from './consumer/partition-reader.ts'
 export type { KnownEnd } from './consumer/reading.ts'
+export { DecoderError } from './formats/decoding.ts'
 export { hasValidator } from './formats/formats.ts'
 export { decodeIndexes } from './formats/message-indexes.ts'
 export { RefusedError as RegistryRefusal, UnknownSchemaError } from './formats/registry-requests.ts'

@@ -1,5 +1,5 @@
 import type { PartitionOffset, Producer } from '@vivarium/kafka-client'
-import type { Fetched } from '@vivarium/kafka-client/internal'
+import { DecoderError, type Fetched } from '@vivarium/kafka-client/internal'
 import type { TaskProgress } from '../diagnostics.ts'
 import { maxClockSkewMs } from '../drops.ts'
 import { RecordError } from '../record-error.ts'
@@ -249,7 +249,8 @@ export class RunningTask {
     for (const error of this.task.failures.splice(0)) {
       // The brokers or the disk caused the error, not the record.
       if (isRecoverable(error.cause) || error.cause instanceof StorageError) throw error.cause
-      if (!this.#services.onRecordError(error)) throw error
+      // The application's own schema is unusable, so `onError` would give up every record.
+      if (error.cause instanceof DecoderError || !this.#services.onRecordError(error)) throw error
     }
   }
 
