@@ -70,13 +70,13 @@ function parseRange(range: string): { network: string; bits: number; family: 4 |
   return { network, bits, family: family as 4 | 6 }
 }
 
-/** Schemes whose identities are authenticated. In an ACL, `auth` stands for these. */
 /** The schemes that a server offers beyond the built-in ones. */
 interface Schemes {
   readonly hasSasl: boolean
   readonly hasCertificates?: boolean
 }
 
+/** Schemes whose identities are authenticated. In an ACL, `auth` stands for these. */
 const authenticating = new Set(['digest', 'sasl', 'x509'])
 
 /**
