@@ -62,6 +62,8 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   #isIterating = false
   /** Whether a poll has taken records that it has not returned yet, for example because it loads a schema. */
   #isDecoding = false
+  /** Ends the wait of a poll for the schema registry. */
+  #stopDecoding: (() => void) | null = null
   /** Marks the record that was most recently yielded to the `for await` loop as processed. */
   #finishYielded: (() => void) | null = null
   /** Settles when the running loop ends. */
@@ -318,8 +320,16 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     records: readonly ReceivedRecord[],
   ): Promise<ReceivedRecord<unknown, unknown>[]> {
     this.#isDecoding = true
-    const { decoded, error } = await decoder.decodeAll(records)
+    const { promise: stopped, resolve } = Promise.withResolvers<null>()
+    this.#stopDecoding = () => resolve(null)
+    const result = await Promise.race([decoder.decodeAll(records, this.#context.cluster.closing), stopped])
     this.#isDecoding = false
+    if (result === null) {
+      // The consumer is closing, and must not commit records that the program has never seen.
+      this.giveBack(records)
+      return []
+    }
+    const { decoded, error } = result
     if (error === null) return decoded
     this.giveBack(records.slice(decoded.length))
     if (decoded.length > 0) return decoded
@@ -465,6 +475,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   async #limit(leaving: Promise<void>, timeoutMs: number): Promise<void> {
     const { clock } = this.#context.cluster
+    this.#stopDecoding?.()
     if (await settlesWithin(clock, leaving, timeoutMs)) return
     this.#loop?.abandon()
     if (await settlesWithin(clock, leaving, leaveGraceMs)) return
@@ -497,6 +508,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   async #end(): Promise<void> {
     this.#loop?.stop()
+    if (this.#isIterating) this.#stopDecoding?.()
     // The caller of the loop gets its error.
     if (this.#running !== null) await this.#untilCutOff(this.#running.catch(() => {}))
     this.#context.isClosing = true

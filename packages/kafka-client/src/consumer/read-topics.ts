@@ -86,7 +86,7 @@ async function* decodeBatches(
 ): AsyncGenerator<ReceivedRecord<unknown, unknown>[]> {
   for await (const records of batches) {
     const { decoded, error } = await cluster.retry(async () => {
-      const result = await decoder.decodeAll(records)
+      const result = await decoder.decodeAll(records, cluster.closing)
       if (result.error instanceof DecoderError && !signal?.aborted) throw result.error
       return result
     })

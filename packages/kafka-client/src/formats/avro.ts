@@ -2,6 +2,7 @@ import { parseExact } from '@vivarium/platform/internal/base'
 import type { Schema } from 'avsc'
 import { asError } from '../common/errors.ts'
 import { AvroCodec } from './avro-codec.ts'
+import { forSameCaller } from './callers.ts'
 import { DecoderError } from './decoding.ts'
 import type { Format } from './formats.ts'
 import { registeredFormat } from './registered-format.ts'
@@ -70,7 +71,7 @@ function formatOf(session: RegistrySession, subject: string, schema: Schema | un
       if (!hasId(bytes, start, end)) return undefined
       const writer = writerOf(readId(bytes, start, end))
       const prepareReader = () => (schema === undefined ? written.prepare()?.catch(lacksReader) : undefined)
-      return writer.prepare()?.then(prepareReader) ?? prepareReader()
+      return writer.prepare()?.then(forSameCaller(prepareReader)) ?? prepareReader()
     },
     deserialize: (bytes, start, end) => {
       const writer = writerOf(readId(bytes, start, end)).get()

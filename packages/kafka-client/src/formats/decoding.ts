@@ -1,5 +1,6 @@
 import { asError, isRetriable, KafkaError, NonRetriableError } from '../common/errors.ts'
 import type { ReceivedRecord } from '../common/records.ts'
+import { onBehalfOf } from './callers.ts'
 import type { Format } from './formats.ts'
 
 type ReadFormat<T> = Pick<Format<T>, 'name' | 'deserialize' | 'prepareDeserialize'>
@@ -53,9 +54,13 @@ export class Decoder {
 
   /**
    * Loads the schemas that are needed to decode these records. Returns null if all schemas are already
-   * cached.
+   * cached. `closing` cancels the requests.
    */
-  prepare(records: readonly ReceivedRecord[]): Promise<unknown> | null {
+  prepare(records: readonly ReceivedRecord[], closing: AbortSignal): Promise<unknown> | null {
+    return onBehalfOf(closing, () => this.#prepare(records))
+  }
+
+  #prepare(records: readonly ReceivedRecord[]): Promise<unknown> | null {
     let loading: Promise<void>[] | null = null
     for (const { topic, key, value } of records) {
       const formats = this.#topics.get(topic)!
@@ -81,11 +86,12 @@ export class Decoder {
   /** Decodes records up to the first that fails, and returns that one's error. */
   async decodeAll(
     records: readonly ReceivedRecord[],
+    closing: AbortSignal,
   ): Promise<{ decoded: ReceivedRecord<unknown, unknown>[]; error: Error | null }> {
     const decoded: ReceivedRecord<unknown, unknown>[] = []
     try {
       for (const record of records) {
-        const loading = this.prepare([record])
+        const loading = this.prepare([record], closing)
         if (loading !== null) await loading
         decoded.push(this.decode(record))
       }

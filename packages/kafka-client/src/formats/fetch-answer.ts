@@ -21,9 +21,11 @@ export async function fetchAnswer(
   request: Omit<FetchRequest, 'method'> & { readonly method: string },
   timeoutMs: number,
   maxBytes = 256 * 1024 * 1024,
+  cancelled?: AbortSignal,
 ): Promise<FetchAnswer> {
   const { url, method, headers, body, ca } = request
-  const signal = AbortSignal.timeout(timeoutMs)
+  const deadline = AbortSignal.timeout(timeoutMs)
+  const signal = cancelled === undefined ? deadline : AbortSignal.any([deadline, cancelled])
   try {
     let status: number
     let content: AsyncIterable<Uint8Array> | null
@@ -55,7 +57,9 @@ export async function fetchAnswer(
       chunks.push(chunk)
     }
     // A body without a length ends with its connection, even if the deadline has closed that connection.
-    signal.throwIfAborted()
+    // Both signals are checked, because Node may garbage-collect a timeout that only `AbortSignal.any` refers to.
+    deadline.throwIfAborted()
+    cancelled?.throwIfAborted()
     return { status, body: new TextDecoder().decode(Buffer.concat(chunks)) }
   } catch (error) {
     const { message, cause } = error as Error & { cause?: Error }

@@ -2,6 +2,7 @@
 // generator can then run either blocking or asynchronously.
 
 import { keepNewest } from '@vivarium/platform/internal/base'
+import { Callers } from './callers.ts'
 import { type FetchAnswer, type FetchRequest, fetchAnswer } from './fetch-answer.ts'
 import { fetchNow } from './fetch-now.ts'
 import { localRegistry } from './local-registries.ts'
@@ -18,21 +19,29 @@ export function runBlocking<T>(steps: Steps<T>): T {
   return step.value
 }
 
-export async function runAsync<T>(steps: Steps<T>, send = sendAsync): Promise<T> {
+export async function runAsync<T>(
+  steps: Steps<T>,
+  send: (request: FetchRequest) => Promise<FetchAnswer>,
+): Promise<T> {
   let step = steps.next()
   while (!step.done) step = steps.next(await send(step.value))
   return step.value
 }
 
-async function sendAsync(request: FetchRequest): Promise<FetchAnswer> {
-  return localRegistry(request.url)?.(request) ?? fetchAnswer(request, timeoutMs)
+async function sendAsync(request: FetchRequest, cancelled: AbortSignal): Promise<FetchAnswer> {
+  return localRegistry(request.url)?.(request) ?? fetchAnswer(request, timeoutMs, undefined, cancelled)
+}
+
+interface Loading {
+  readonly callers: Callers
+  readonly done: Promise<void>
 }
 
 /** A value from a registry. It is loaded once; a failure is not remembered. */
 export class Lazy<T extends {}> {
   readonly #load: () => Steps<T>
   #value: T | undefined
-  #loading: Promise<void> | undefined
+  #loading: Loading | undefined
 
   constructor(load: () => Steps<T>) {
     this.#load = load
@@ -47,16 +56,22 @@ export class Lazy<T extends {}> {
   /** Loads the value without blocking. Concurrent callers share one promise. */
   prepare(): Promise<void> | undefined {
     if (this.#value !== undefined) return undefined
-    this.#loading ??= runAsync(this.#load()).then(
-      value => {
+    if (this.#loading === undefined || this.#loading.callers.allGone.aborted) this.#loading = this.#start()
+    this.#loading.callers.addCurrent()
+    return this.#loading.done
+  }
+
+  #start(): Loading {
+    const callers = new Callers()
+    const done = runAsync(this.#load(), request => sendAsync(request, callers.allGone))
+      .then(value => {
         this.#value ??= value
-      },
-      error => {
-        this.#loading = undefined
-        throw error
-      },
-    )
-    return this.#loading
+      })
+      .finally(() => {
+        callers.release()
+        if (this.#loading?.callers === callers) this.#loading = undefined
+      })
+    return { callers, done }
   }
 }
 

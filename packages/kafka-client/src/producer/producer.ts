@@ -8,6 +8,7 @@ import { ConnectionError, KafkaError, ServerError } from '../common/errors.ts'
 import { attribute, blameRecord, faultOf } from '../common/faults.ts'
 import type { Content, OutgoingHeader, OutgoingRecord } from '../common/records.ts'
 import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
+import { onBehalfOf } from '../formats/callers.ts'
 import { Delivery, PartitionDelivery, type PartitionResult, type RecordMetadata } from './delivery.ts'
 import { type Identity, requestIdentity, type Terms } from './identity.ts'
 import {
@@ -206,7 +207,7 @@ export class Producer implements AsyncDisposable {
   }
 
   async #serializeAndSend(records: readonly AnyRecord[], delivery: Delivery): Promise<void> {
-    const loading = loadSchemas(records)
+    const loading = this.#loadSchemas(records)
     // The completion reports a failure, unless the records are refused before.
     loading?.catch(() => {})
     const completion =
@@ -224,12 +225,16 @@ export class Producer implements AsyncDisposable {
     await (diagnostics.send.hasSubscribers ? diagnostics.send.tracePromise(send, trace) : send())
   }
 
+  #loadSchemas(records: readonly AnyRecord[]): Promise<unknown> | null {
+    return onBehalfOf(this.cluster.closing, () => loadSchemas(records))
+  }
+
   #completionOf(records: readonly AnyRecord[], loading: Promise<unknown>): Completion {
     return async into => {
       let isFirst = true
       const refusal = await this.cluster.retry(async () => {
         this.sender.checkOpen()
-        const attempt = isFirst ? loading : loadSchemas(records)
+        const attempt = isFirst ? loading : this.#loadSchemas(records)
         isFirst = false
         try {
           await attempt

@@ -80,10 +80,11 @@ export class JobRunner {
     if (this.#decoder === null) return job
     while (!job.isLost && job.verdict === null)
       try {
-        await this.#decoder.prepare([job])
+        await this.#decoder.prepare([job], this.#cluster.closing)
         return job.decodedAs(this.#decoder.decode(job))
       } catch (error) {
         if (!(error instanceof DecoderError && error.isRetriable)) throw error
+        if (this.#cluster.isClosed) break
         logOf(this.#cluster).retrying(error)
         await sleep(this.#cluster.clock, schemaRetryMs, stopping)
         if (stopping.aborted) break

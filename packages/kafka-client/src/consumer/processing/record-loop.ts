@@ -201,7 +201,8 @@ export class RecordLoop {
         this.#release(position, step.offset)
         break
       }
-      const loading = step.type === 'run' && !hasSchemas ? options.decoder?.prepare(step.records) : null
+      const loading =
+        step.type === 'run' && !hasSchemas ? options.decoder?.prepare(step.records, cluster.closing) : null
       hasSchemas = false
       if (step.type === 'retry') {
         // The backoff may have begun in an earlier task, because an aborted transaction restarts all tasks.
@@ -247,7 +248,7 @@ export class RecordLoop {
     const record = outages.pickProbe(position, hold, await this.#lookAhead(running))
     if (record === null) return
     try {
-      await this.#context.options.decoder?.prepare([record])
+      await this.#context.options.decoder?.prepare([record], this.#context.cluster.closing)
       while (transactions?.ending) await transactions.ending
       if (!this.#isActive(position)) return
       // A handler may commit its `nextOffset`, so that offset must not lie beyond the held record.
