@@ -12,7 +12,7 @@ import {
   suspiciousAheadMs,
 } from './drops.ts'
 import { eventTime, rawEventTime } from './event-time.ts'
-import { onlyLatest, toAll } from './handlers.ts'
+import { onlyLatest, receiversOf, toAll } from './handlers.ts'
 import { RecordError } from './record-error.ts'
 import type { KeptRecord, MutableRecordInfo } from './record-info.ts'
 import { duePosition, positionAt, positionIn, withPosition } from './source-position.ts'
@@ -139,11 +139,7 @@ export class Task implements TaskContext {
     const handlers = new Map<Node, readonly Handler[]>()
     const hasHistory = nodes.some(({ operator }) => operator.keepsHistory)
     for (const node of nodes.toReversed()) {
-      const targets = nodes.flatMap(({ inputs, operator: { watches = [] } }, i) =>
-        [...inputs, ...watches].flatMap((input, port) =>
-          input === node ? [handlers.get(nodes[i]!)![port]!] : [],
-        ),
-      )
+      const targets = receiversOf(node, nodes).map(({ step, port }) => handlers.get(step)![port]!)
       const built = node.operator.build(this, toAll(targets), node)
       handlers.set(node, hasHistory && !node.operator.takesOutdated ? built.map(onlyLatest) : built)
     }

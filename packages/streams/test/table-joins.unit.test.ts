@@ -68,6 +68,25 @@ test('each record that a flatMap derives from one event sees its own count, also
   )
 })
 
+for (const way of ['directly', 'behind a call', 'with latest'])
+  test(`an event finds its own count ${way}, although its branch was defined before the count`, async () => {
+    const shop = app('shop')
+    const events = shop.stream(orders)
+    const valid = events.filter(event => event !== '')
+    const joining = way === 'behind a call' ? valid.mapValuesAsync(async event => event) : valid
+    const counts = events.groupByKey().count('counts')
+    joining.join('seen', counts, (event, n) => `${event} ${n}`, { latest: way === 'with latest' }).to(out)
+    const driver = testDriver(shop)
+    for (const event of ['a', 'b', 'c']) {
+      driver.send(orders, 'ann', event, 100)
+      await driver.settle()
+    }
+    assert.deepEqual(
+      driver.read(out).map(({ value }) => value),
+      ['a 1', 'b 2', 'c 3'],
+    )
+  })
+
 test('a session with idle stays open for its gap, and has one final result', () => {
   const shop = app('shop')
   shop

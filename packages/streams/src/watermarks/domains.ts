@@ -168,7 +168,7 @@ function stateUsersOf(step: Node, all: readonly Node[]): Node[] {
 }
 
 /** Adds the nodes that feed `nodes`. Follows a repartition topic if its writer is among `writers`. */
-function withUpstream(nodes: readonly Node[], writers: readonly Node[] = []): Set<Node> {
+export function withUpstream(nodes: readonly Node[], writers: readonly Node[] = []): Set<Node> {
   const found = new Set(nodes)
   for (const node of found) {
     const { source } = node
