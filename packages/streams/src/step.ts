@@ -58,6 +58,8 @@ export interface Operator {
   readonly joinsTables?: boolean
   /** @internal Whether a record is forwarded only when its asynchronous call has finished. */
   readonly awaitsCalls?: boolean
+  /** @internal Whether one record can cause several results with the same key. */
+  readonly multiplies?: boolean
   /** @internal What the records of the first input wait for. `operators/waiting.ts` explains it. */
   readonly waitsFor?: 'table' | 'earlier records'
   /** @internal Whether the wall clock advances the step's time while it has no input. */

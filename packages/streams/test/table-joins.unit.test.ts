@@ -68,6 +68,25 @@ test('each record that a flatMap derives from one event sees its own count, also
   )
 })
 
+for (const way of ['a flatMap', 'two branches'])
+  test(`an order that changes its total twice through ${way} finds the total after both changes`, () => {
+    const shop = app('shop')
+    const all = shop.stream(orders).keyBy(() => 'ann')
+    const items =
+      way === 'a flatMap'
+        ? all.flatMapValues(order => [...order])
+        : all.mapValues(order => order[0]!).merge(all.mapValues(order => order[1]!))
+    all.join('with-total', items.groupByKey().count('totals'), (order, n) => `${order} ${n}`).to(out)
+    const driver = testDriver(shop)
+    driver.send(orders, '1', 'ab', 100)
+    driver.restart()
+    driver.send(orders, '2', 'cd', 100)
+    assert.deepEqual(
+      driver.read(out).map(({ value }) => value),
+      ['ab 2', 'cd 4'],
+    )
+  })
+
 for (const way of ['directly', 'behind a call', 'with latest'])
   test(`an event finds its own count ${way}, although its branch was defined before the count`, async () => {
     const shop = app('shop')

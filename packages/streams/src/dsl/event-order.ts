@@ -8,7 +8,7 @@ import { type Waiting, withWaiting } from '../operators/waiting.ts'
 import { cloned } from '../serdes/cloned.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Node, Operator } from '../step.ts'
-import { haveCommonSource, isRepartitioned, timeInputsOf } from '../watermarks/domains.ts'
+import { haveCommonSource, isRepartitioned, timeInputsOf, withUpstream } from '../watermarks/domains.ts'
 import { enableSendingOldValues, type Flow, plainText } from './builder.ts'
 
 /** Options of a stream's join with a table. */
@@ -106,7 +106,22 @@ function withOwnRowsIfFed(lookup: Lookup, name: string, stream: Flow, table: Flo
   const fed = storedTablesOf(table.node).filter(
     node => node.operator.type !== 'suppress' && haveCommonSource(node, stream.node, stream.builder.nodes),
   )
-  return fed.length === 0 ? lookup : withOwnRows(lookup, rowStore(`${name}.own`, stream, raw), fed)
+  if (fed.length === 0) return lookup
+  const { nodes } = stream.builder
+  const changedRepeatedly = fed.filter(
+    node => multipliesAlone(node, stream.node, nodes) && !multipliesAlone(stream.node, node, nodes),
+  )
+  return withOwnRows(lookup, rowStore(`${name}.own`, stream, raw), fed, new Set(changedRepeatedly))
+}
+
+/** Whether a step that leads to `node`, but not to `other`, can turn one of their common records into several. */
+function multipliesAlone(node: Node, other: Node, all: readonly Node[]): boolean {
+  const isFed = (step: Node) => haveCommonSource(step, other, all)
+  const rejoins = (step: Node) => step.operator.type === 'merge' && step.inputs.filter(isFed).length > 1
+  return withUpstream([node], all)
+    .difference(withUpstream([other], all))
+    .values()
+    .some(step => isFed(step) && (step.operator.multiplies || rejoins(step)))
 }
 
 /** Returns a store for rows that the join keeps until its stream has passed them. */

@@ -13,8 +13,16 @@ import type { StoreSpec } from '../state/store-spec.ts'
 import type { Handler, Node, Row, TaskContext, View } from '../step.ts'
 import type { Lookup } from './table-join.ts'
 
-/** `tables` are the stored tables behind the join's table that share a source with its stream. */
-export function withOwnRows(lookup: Lookup, spec: StoreSpec, tables: readonly Node[]): Lookup {
+/**
+ * `tables` are the stored tables behind the join's table that share a source with its stream. `changedRepeatedly` are
+ * those in which one record of the stream can cause several changes of a row, as an order does with its items.
+ */
+export function withOwnRows(
+  lookup: Lookup,
+  spec: StoreSpec,
+  tables: readonly Node[],
+  changedRepeatedly: ReadonlySet<Node>,
+): Lookup {
   return {
     traits: {
       ...lookup.traits,
@@ -24,7 +32,7 @@ export function withOwnRows(lookup: Lookup, spec: StoreSpec, tables: readonly No
     },
     open: (task, node) => {
       const others = lookup.open(task, node)
-      const own = new OwnRows(task, node, spec, tables)
+      const own = new OwnRows(task, node, spec, tables, changedRepeatedly)
       return {
         ...others,
         rows: (key, atMs) => {
@@ -45,16 +53,24 @@ class OwnRows {
   readonly #task: TaskContext
   readonly #node: Node
   readonly #tables: readonly Node[]
+  readonly #changedRepeatedly: ReadonlySet<Node>
   readonly #notes: SeriesStore
   readonly #idOf: (key: unknown) => string
   readonly #view: View
   /** The rows that the current record has left in each table; undefined where it has changed nothing. */
   #found: readonly (Row | null | undefined)[] = []
 
-  constructor(task: TaskContext, node: Node, spec: StoreSpec, tables: readonly Node[]) {
+  constructor(
+    task: TaskContext,
+    node: Node,
+    spec: StoreSpec,
+    tables: readonly Node[],
+    changedRepeatedly: ReadonlySet<Node>,
+  ) {
     this.#task = task
     this.#node = node
     this.#tables = tables
+    this.#changedRepeatedly = changedRepeatedly
     this.#notes = new SeriesStore(task.store(spec))
     this.#idOf = idMaker(spec.key)
     this.#view = this.#viewOf(node.inputs[1]!)
@@ -72,6 +88,8 @@ class OwnRows {
     const timeMs =
       last?.timeMs ??
       Math.max(0, Math.min(inputTimeMs, at.timestampMs), clock.nowMs, Math.min(streamTimeMs, wallClockMs))
+    // Only the last of a record's changes is the row that the record has left.
+    if (last !== undefined && this.#changedRepeatedly.has(this.#tables[table]!)) this.#notes.remove(id, last)
     const bytes = value === null ? null : this.#formatOf(table).serialize(value)
     this.#notes.add(id, { timeMs, tail: (last?.tail ?? -1) + 1, value: bytes, timestampMs: timeMs })
   }

@@ -33,6 +33,7 @@ export function process<S extends AnyStores>(
   const usesTime = hasTimeTimers || specs.values().some(({ kind }) => kind === 'series')
   return {
     type: 'process',
+    multiplies: true,
     ...(usesTime && { time: hasTimeTimers ? 'delays' : 'follows' }),
     stores: [...specs.values()],
     build: (task, next, node) => {

@@ -64,6 +64,7 @@ export function keyBy(select: Callback): Operator {
 export function flatMap(change: Callback): Operator {
   return {
     type: 'flatMap',
+    multiplies: true,
     build: ({ at }, next) => [
       (key, value) => {
         for (const [newKey, newValue] of change(value, key, at)) next(newKey, newValue, null)
@@ -75,6 +76,7 @@ export function flatMap(change: Callback): Operator {
 export function flatMapValues(change: Callback): Operator {
   return {
     type: 'flatMapValues',
+    multiplies: true,
     build: ({ at }, next) => [
       (key, value) => {
         for (const newValue of change(value, key, at)) next(key, newValue, null)

@@ -46,6 +46,7 @@ export function joinStreams(
 ): Operator {
   return {
     type: `${kind} join`,
+    multiplies: true,
     stores: specs,
     time: kind === 'inner' ? 'follows' : 'delays',
     build: (task, next, node) => {

@@ -133,8 +133,8 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   'joins a record with the count of a later record': {
     file: 'streams/src/dsl/event-order.ts',
-    right: 'return fed.length === 0 ?',
-    wrong: 'return true ?',
+    right: 'if (fed.length === 0) return lookup',
+    wrong: 'return lookup',
   },
   'keeps the result of a foreign key whose deletion has become stale': {
     file: 'streams/src/operators/foreign-join.ts',
