@@ -160,9 +160,13 @@ async function createWithinPolicy(admin: Admin, topics: readonly NewTopic[]): Pr
   } catch (error) {
     const refusals: number[] = [errorCodes.POLICY_VIOLATION, errorCodes.INVALID_CONFIG]
     if (!(error instanceof ServerError) || !refusals.includes(error.code)) throw error
-    const withoutSize = ({ [sizeSetting]: _, ...others }: NewTopic['configs'] = {}) => others
-    await admin.createTopics(topics.map(topic => ({ ...topic, configs: withoutSize(topic.configs) })))
+    await admin.createTopics(topics.map(withDefaultSizes))
   }
+}
+
+function withDefaultSizes(topic: NewTopic): NewTopic {
+  const { [sizeSetting]: size, 'segment.bytes': _, ...configs } = topic.configs ?? {}
+  return size === undefined ? topic : { ...topic, configs }
 }
 
 function changelogConfigs(spec: StoreSpec): Record<string, string> {

@@ -1,6 +1,7 @@
 // Joining a table never changes it, and a join accepts every record that reaches it.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Admin, errorCodes, type NewTopic, ServerError } from '@vivarium/kafka-client'
 import { sleep } from '@vivarium/platform'
 import { type App, type Table, text } from '../../src/index.ts'
 import { Disk } from './disk.ts'
@@ -221,6 +222,34 @@ test('a large record waits as one copy, and a step may make records and rows lar
   await world.pass(5_000)
   assert.deepEqual([results, site.problems], [['1800000 1800000'], []])
 })
+
+for (const refusal of ['POLICY_VIOLATION', 'TOPIC_AUTHORIZATION_FAILED'] as const)
+  test(`a join starts with a warning if the size limit of its changelogs is refused with ${refusal}`, async t => {
+    const { start, choice, send, at, price, world, manage, results, warnings } = await choosing()
+    choice.latest = false
+    const configs = { 'cleanup.policy': 'compact' }
+    await manage(admin =>
+      admin.createTopics([{ name: 'app-priced.waiting-changelog', partitions: 1, configs }]),
+    )
+    const refuse = () => Promise.reject(new ServerError(errorCodes[refusal], 'a change of sizes'))
+    const setsSizes = ({ name, configs = {} }: NewTopic) =>
+      name.endsWith('-changelog') && Object.keys(configs).some(setting => setting.endsWith('.bytes'))
+    const { createTopics } = Admin.prototype
+    t.mock.method(Admin.prototype, 'alterConfigs', refuse)
+    if (refusal === 'POLICY_VIOLATION')
+      t.mock.method(
+        Admin.prototype,
+        'createTopics',
+        function (this: Admin, topics: NewTopic[], options = {}) {
+          return topics.some(setsSizes) ? refuse() : createTopics.call(this, topics, options)
+        },
+      )
+    await send(price(-20, 'cheap'), at(-10))
+    await start()
+    await world.pass(4_000)
+    assert.deepEqual(results, ['cheap'])
+    assert.match(warnings.join(), /cannot raise the size limit of topic 'app-priced.waiting-changelog'/)
+  })
 
 /** Starts an application whose orders and prices are repartitioned, with a choice of the option `latest`. */
 async function choosing() {
