@@ -106,6 +106,22 @@ for (const way of ['directly', 'behind a call', 'with latest'])
     )
   })
 
+test('a table with history is looked up as of the timestamp that an order gets after a call', async () => {
+  const shop = app('shop')
+  shop
+    .stream(orders)
+    .mapValuesAsync(async () => ({ shippedAtMs: 250 }))
+    .withTimestamp(({ shippedAtMs }) => shippedAtMs)
+    .join('priced', shop.table(prices, { history: '1h' }), (_, price) => price)
+    .to(out)
+  const driver = testDriver(shop)
+  driver.send(prices, 'tea', 'old', 100)
+  driver.send(prices, 'tea', 'new', 200)
+  driver.send(orders, 'tea', 'order', 150)
+  await driver.settle()
+  assert.equal(driver.read(out)[0]!.value, 'new')
+})
+
 test('a session with idle stays open for its gap, and has one final result', () => {
   const shop = app('shop')
   shop

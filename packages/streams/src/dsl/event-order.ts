@@ -87,7 +87,9 @@ export function lookingUp(
   // The task takes the records of both topics in the order of their timestamps, so only calls can delay the stream.
   if (!latest && !tableLags && !isDelayed(stream.node)) {
     const callers = callersOf(stream.node)
-    return join(callers.length === 0 ? tableRows : rowsBeforeCalls(callers, stream.key!))
+    return join(
+      callers.length === 0 ? tableRows : rowsBeforeCalls(callers, stream.key!, hasHistory(table.node)),
+    )
   }
   const lookup = withOwnRowsIfFed(lookupOf(name, stream, table, latest), name, stream, table)
   return waiting(join(lookup), name, stream, { waitsFor: 'table', isOnlyAtStart: latest })

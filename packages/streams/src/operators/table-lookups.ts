@@ -23,14 +23,19 @@ export const latestVersions: Lookup = {
 /**
  * Finds the row that a record would have found without its asynchronous calls, during which the table moves on.
  * `callers` are the nodes from which records enter the first such step. No commit passes a pending call, so the rows
- * need no store.
+ * need no store. In a versioned table, a record whose timestamp changes after the calls needs another lookup.
  */
-export function rowsBeforeCalls(callers: readonly Node[], keyFormat: Format<unknown>): Lookup {
+export function rowsBeforeCalls(
+  callers: readonly Node[],
+  keyFormat: Format<unknown>,
+  isVersioned: boolean,
+): Lookup {
   return {
     traits: { watches: callers },
     open: (task, node) => {
       const current = task.view(node.inputs[1]!)
-      const idOf = idMaker(keyFormat)
+      const keyIdOf = idMaker(keyFormat)
+      const idOf = (key: unknown) => (isVersioned ? `${task.at.timestampMs} ${keyIdOf(key)}` : keyIdOf(key))
       const found = new WeakMap<object, Map<Id, Row | null>>()
       const remember: Handler = key => {
         if (key === null || key === undefined) return
