@@ -253,7 +253,7 @@ export class BatchModel implements Workload {
     const twinNames = this.#queries.flatMap(([name, { hasTwins }]) => (hasTwins ? `${name}: ` : []))
     const isTwin = (key: string) => twinNames.some(name => key.startsWith(name))
     const found = Map.groupBy(
-      current.filter(({ key }) => !key.includes(misdated) && !isTwin(key)),
+      current.filter(({ key }) => !key.includes(misdated) && !(isTwin(key) && key.endsWith(' joined'))),
       ({ key }) => key,
     )
     const unequal = demand === 'exact' ? unequalTwins(current.filter(({ key }) => isTwin(key))) : []

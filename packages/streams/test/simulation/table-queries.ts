@@ -129,6 +129,9 @@ function ownCounts(name: string, { isShared = false, min = 1, latest = false }):
   }
 }
 
+const lastIdOf = (trades: readonly Trade[]) => (isDeletion(trades.at(-1)!) ? none : trades.at(-1)!.id)
+const addToDigest = (digest: number, { id }: Trade) => (31 * digest + id) % 1e9
+
 const pairOf = (left: Trade | null, right: Trade | null) =>
   1e4 * ((left?.id ?? -1) + 1) + (right?.id ?? -1) + 1
 
@@ -173,13 +176,18 @@ function foreignKeys(kind: 'foreignJoin' | 'leftForeignJoin'): Query {
   }
 }
 
-/** Builds a table twice, and joins one of the two. The law needs no model: both must end with the same rows. */
+/**
+ * Builds a table twice, and joins one of the two. The law needs no model: both must end with the same rows. `rowOf`
+ * computes a final row of the plain table, because twins are also equal before they have processed their input.
+ */
 function twins(
   name: string,
   build: (trades: Trades, name: string, isJoined: boolean) => Table<string, number>,
+  rowOf: (trades: readonly Trade[]) => number = lastIdOf,
 ): Query {
   return {
     hasTwins: true,
+    isTable: true,
     needsOrder: true,
     stream: (sales, refunds) => {
       const [plain, joined] = [build(refunds, `${name}-plain`, false), build(refunds, `${name}-joined`, true)]
@@ -188,7 +196,8 @@ function twins(
         .keyBy((_, key) => `${key} plain`)
         .merge(updatesOf(joined).keyBy((_, key) => `${key} joined`))
     },
-    batch: () => [],
+    batch: (_, refunds) =>
+      Array.from(Map.groupBy(refunds, stallOf), ([key, trades]) => [`${key} plain`, rowOf(trades)]),
   }
 }
 
@@ -212,10 +221,10 @@ export const tableQueries: Readonly<Record<string, Query>> = {
       ({ id }) => id,
     ),
   ),
-  'twin aggregates': twins('digest', (trades, name) =>
-    trades
-      .groupBy(stallOf)
-      .aggregate(name, { start: () => 0, add: (digest, { id }) => (31 * digest + id) % 1e9 }),
+  'twin aggregates': twins(
+    'digest',
+    (trades, name) => trades.groupBy(stallOf).aggregate(name, { start: () => 0, add: addToDigest }),
+    trades => trades.reduce(addToDigest, 0),
   ),
   'counts that expire': {
     needsOrder: true,
