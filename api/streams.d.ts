@@ -273,6 +273,7 @@ export interface Operator {
     readonly expiresRows?: boolean;
     readonly joinsTables?: boolean;
     readonly awaitsCalls?: boolean;
+    readonly multiplies?: boolean;
     readonly waitsFor?: 'table' | 'earlier records';
     readonly hasIdle?: boolean;
     readonly watches?: readonly Node[];

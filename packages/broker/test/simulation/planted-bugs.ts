@@ -134,8 +134,8 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   'keeps the offsets of aborted transactions': {
     file: 'broker/src/groups/committed-offsets.ts',
-    right: 'if (!isCommit || groups === undefined) return',
-    wrong: 'if (groups === undefined) return',
+    right: 'if (isCommit) for (const [key, commit] of offsets)',
+    wrong: 'for (const [key, commit] of offsets)',
   },
   'lets the last leader of a share group go on': {
     file: 'broker/src/groups/share/state/coordinator.ts',
