@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { readTopics } from '@vivarium/kafka-client'
+import { ageOf } from '@vivarium/simulator'
 import { type AlertRecord, type GroupRecord, type LogRecord, topics } from '../../src/records.ts'
 import { collected } from '../collected.ts'
 import { distractions, failures, plannedRestart, type Scene, troubles } from './faults.ts'
@@ -14,7 +15,7 @@ const resolvedWithinMs = 17 * 60_000
 export async function live(
   seed: number,
 ): Promise<{ steps: number; acknowledged: number; events: string[]; diary: string[] }> {
-  const site = new MonitoredSite(seed)
+  const site = new MonitoredSite(seed, { age: ageOf(seed) })
   const { world } = site
   const workload = new Workload(site)
   const judge = new Judge(site, workload)

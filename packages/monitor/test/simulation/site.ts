@@ -1,7 +1,7 @@
 import type { KafkaBroker } from '@vivarium/broker'
 import { Cluster } from '@vivarium/kafka-client'
 import { sleep } from '@vivarium/platform'
-import { ageOf, Chance, type MachineAccess, World } from '@vivarium/simulator'
+import { type Age, Chance, type MachineAccess, World } from '@vivarium/simulator'
 import type { Transport } from '../../src/alerts/transport.ts'
 import type { MonitorConfig } from '../../src/config.ts'
 import { Monitor } from '../../src/monitor.ts'
@@ -63,9 +63,10 @@ export class MonitoredSite {
       discovers = false,
       probesWrites = true,
       brokerSettings = {},
+      age = undefined as Age | undefined,
     } = {},
   ) {
-    const world = new World(seed, ageOf(seed))
+    const world = new World(seed, age)
     const chance = new Chance(~seed)
     this.chance = chance
     this.world = world
