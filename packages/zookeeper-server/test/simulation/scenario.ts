@@ -169,15 +169,12 @@ async function prepare(world: World, ensemble: Ensemble): Promise<void> {
     clock,
     random,
   })
-  let isReady = false
-  const made = (async () => {
+  const create = async () => {
     await zookeeper.connected()
     for (const path of [...paths, '/made', '/alive', '/large']) await zookeeper.create(path)
     await zookeeper.close()
-    isReady = true
-  })()
-  await world.until('the znodes are there', recoveryMs, () => isReady)
-  await made
+  }
+  await during(world, create(), 'the znodes are there')
 }
 
 /** Causes one fault, or ends one. */
