@@ -154,15 +154,15 @@ test('150 waiting consumers all get a large batch, within the bound', async () =
   const sizes = Promise.all(range(150).map(() => read(0, 60_000)))
   await world.pass(1_000)
   const { unsent } = workloadOf(broker)
-  let mostBytes = 0
+  let peakBytes = 0
   const { wrote } = unsent
   unsent.wrote = (...args) => {
     wrote.apply(unsent, args)
-    mostBytes = Math.max(mostBytes, unsent.bytes)
+    peakBytes = Math.max(peakBytes, unsent.bytes)
   }
   await write(900_000)
   assert.ok((await during(world, 'all are answered', sizes)).every(size => size > 900_000))
-  assert.ok(mostBytes < 102e6, `${mostBytes} bytes`)
+  assert.ok(peakBytes < 102e6, `${peakBytes} bytes`)
 })
 
 const groupIds = range(250).map(at => `group-${at}`)

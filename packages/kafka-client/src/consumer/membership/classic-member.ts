@@ -163,7 +163,7 @@ export class ClassicMember {
     await this.#leave()
   }
 
-  /** Waits before the next attempt to join. If there is none, leaves the group and throws the error. */
+  /** Waits before the next attempt to join. If retrying cannot help, leaves the group and throws. */
   async #backOff(error: Error): Promise<void> {
     if (isRetriable(error)) {
       logOf(this.#cluster).retrying(error)

@@ -123,7 +123,7 @@ export class ConsumerMember implements Member {
     await this.#leave()
   }
 
-  /** Waits before the next heartbeat. If there is none, leaves the group and throws the error. */
+  /** Waits before the next heartbeat. If retrying cannot help, leaves the group and throws. */
   async #backOff(error: Error): Promise<void> {
     if (isRetriable(error)) {
       logOf(this.#cluster).retrying(error)
