@@ -8,6 +8,7 @@ import {
 } from '@vivarium/kafka-client'
 import type { StoreSpec } from '../state/store-spec.ts'
 import { matching, type Topology } from '../topology.ts'
+import { tracedTopicsOf } from '../watermarks/domains.ts'
 import type { Plan } from './membership.ts'
 import { checkExisting, planPartitions, splitKeyWarnings, TopologyError, taskCount } from './partitions.ts'
 
@@ -23,6 +24,9 @@ const sizeSetting = 'max.message.bytes'
 const maxAuxiliaryBytes = 100 * 1024 * 1024
 /** A record must also fit into a segment. */
 const anySize = { [sizeSetting]: `${maxAuxiliaryBytes}`, 'segment.bytes': `${maxAuxiliaryBytes}` }
+const repartitionSegmentBytes = 50 * 1024 * 1024
+/** The header with the source position must not push a record that fits into the user's topics over the limit. */
+const roomForPositions = { [sizeSetting]: `${repartitionSegmentBytes}` }
 
 /** Creates the application's internal topics, with Kafka Streams' settings, and returns its tasks. */
 export async function prepareTopics(
@@ -43,6 +47,7 @@ export async function prepareTopics(
     if (source?.pattern !== undefined) source.topics = matching(topology, source.pattern, others)
   const counts = planPartitions(topology, existing)
   for (const message of splitKeyWarnings(topology, counts)) warn(message)
+  const traced = tracedTopicsOf(topology.timeDomains)
   const wanted: NewTopic[] = topology.repartitionTopics.map(({ name }) => ({
     name,
     partitions: counts.get(name)!,
@@ -51,7 +56,8 @@ export async function prepareTopics(
       ...createTime,
       'cleanup.policy': 'delete',
       'retention.ms': '-1',
-      'segment.bytes': `${50 * 1024 * 1024}`,
+      'segment.bytes': `${repartitionSegmentBytes}`,
+      ...(traced.has(name) && roomForPositions),
     },
   }))
   const tasks: string[] = []
@@ -125,7 +131,7 @@ export async function prepareDeadLetters(
 
 /**
  * Corrects the internal topics that the brokers' defaults or an earlier release have configured: their timestamp type,
- * and the size limit of auxiliary changelogs. Warns if the application is not authorized to make a change.
+ * and the size limit of those that hold more than the user's records. Warns if the application is not authorized to make a change.
  */
 export async function ensureConfigs(
   cluster: Cluster,
@@ -133,7 +139,7 @@ export async function ensureConfigs(
   warn: (message: string) => void,
 ): Promise<void> {
   const admin = new Admin(cluster)
-  const ensure = async (name: string, isAuxiliary = false) => {
+  const ensure = async (name: string, sizes: typeof roomForPositions | null) => {
     const owner = { type: 'topic', name } as const
     let problem = `cannot verify that topic '${name}' preserves record timestamps, which windows need; set ${timeSetting}=CreateTime there`
     try {
@@ -141,15 +147,17 @@ export async function ensureConfigs(
       if (settings.some(({ value }) => value === 'LogAppendTime')) await admin.alterConfigs(owner, createTime)
       const limit = Number(settings.find(setting => setting.name === sizeSetting)?.value)
       problem = `cannot raise the size limit of topic '${name}', so a record near that limit may stop the application; raise ${sizeSetting} there`
-      if (isAuxiliary && limit < maxAuxiliaryBytes) await admin.alterConfigs(owner, anySize)
+      if (sizes !== null && limit < Number(sizes[sizeSetting])) await admin.alterConfigs(owner, sizes)
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
       warn(`${problem}: ${error.message}`)
     }
   }
+  const traced = tracedTopicsOf(topology.timeDomains)
+  const changelogs = topology.stores.filter(spec => !spec.isSourceTopic)
   await Promise.all([
-    ...topology.repartitionTopics.map(({ name }) => ensure(name)),
-    ...topology.stores.flatMap(spec => (spec.isSourceTopic ? [] : ensure(spec.changelog, spec.isAuxiliary))),
+    ...topology.repartitionTopics.map(({ name }) => ensure(name, traced.has(name) ? roomForPositions : null)),
+    ...changelogs.map(({ changelog, isAuxiliary }) => ensure(changelog, isAuxiliary ? anySize : null)),
   ])
 }
 
@@ -165,8 +173,9 @@ async function createWithinPolicy(admin: Admin, topics: readonly NewTopic[]): Pr
 }
 
 function withDefaultSizes(topic: NewTopic): NewTopic {
-  const { [sizeSetting]: size, 'segment.bytes': _, ...configs } = topic.configs ?? {}
-  return size === undefined ? topic : { ...topic, configs }
+  const { [sizeSetting]: _, ...configs } = topic.configs ?? {}
+  if (configs['segment.bytes'] === anySize['segment.bytes']) delete configs['segment.bytes']
+  return { ...topic, configs }
 }
 
 function changelogConfigs(spec: StoreSpec): Record<string, string> {

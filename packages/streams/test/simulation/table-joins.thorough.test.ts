@@ -223,6 +223,26 @@ test('a large record waits as one copy, and a step may make records and rows lar
   assert.deepEqual([results, site.problems], [['1800000 1800000'], []])
 })
 
+for (const creator of ['this release', 'an earlier release'])
+  test(`the largest record of a topic passes a repartition that ${creator} has created`, async () => {
+    const { run, send, at, world, manage, results } = await shopStage((app, report) =>
+      app
+        .stream(words)
+        .join('joined', rekeyed(app).toTable('rows'), (_, row) => `${row.length}`)
+        .peek(report),
+    )
+    const configs = { 'segment.bytes': '52428800' }
+    await manage(admin => admin.alterConfigs({ type: 'topic', name: others.name }, configs))
+    if (creator === 'an earlier release')
+      await manage(admin => admin.createTopics([{ name: 'app-rows-repartition', partitions: 1, configs }]))
+    // The batch of this record is a few bytes below the brokers' limit of 1,048,588.
+    const value = 'x'.repeat(1_048_505)
+    await send(at(-20, { topic: others.name, value }), at(-10))
+    await run(first)
+    await world.pass(5_000)
+    assert.deepEqual(results, [`${value.length}`])
+  })
+
 for (const refusal of ['POLICY_VIOLATION', 'TOPIC_AUTHORIZATION_FAILED'] as const)
   test(`a join starts with a warning if the size limit of its changelogs is refused with ${refusal}`, async t => {
     const { start, choice, send, at, price, world, manage, results, warnings } = await choosing()
