@@ -33,7 +33,8 @@ function waiting(
   flow: Flow,
   how: Pick<Waiting, 'waitsFor' | 'isOnlyAtStart'>,
 ): Operator {
-  const spec = flow.builder.store(`${name}.waiting`, 'key-value', raw, raw, { isAuxiliary: true })
+  const contents = { isOnlyAtStart: how.isOnlyAtStart }
+  const spec = flow.builder.store(`${name}.waiting`, 'key-value', raw, raw, { isAuxiliary: true, contents })
   return withWaiting(operator, { ...how, spec, key: flow.key ?? plainText, value: formatOf(flow, name) })
 }
 

@@ -20,6 +20,14 @@ interface Stored extends Description {
   readonly topicId: string
 }
 
+/** The store in which records wait for a step. */
+interface Room {
+  readonly step: string
+  readonly topic: string
+  readonly isOnlyAtStart: boolean
+}
+
+const roomSuffix = '.waiting'
 const resetTool = 'kafka-streams-application-reset.sh'
 
 export class Deployment {
@@ -50,6 +58,7 @@ export class Deployment {
       if (changelog === undefined) await this.#checkNewTable(spec)
       else if (stored?.topicId === changelog.topicId) await this.#checkStore(spec, stored)
     }
+    for (const room of this.#removedRooms()) await this.#checkRemovedRoom(room)
   }
 
   async #read(): Promise<void> {
@@ -73,6 +82,28 @@ export class Deployment {
     const ends = await offsetsOf(cluster, partitionsOf([await cluster.topic(changelog)]), 'latest')
     const [group] = await new Admin(cluster).describeConsumerGroups([this.#topology.applicationId])
     return ends.every(({ offset }) => offset === 0) && group!.members.length === 0
+  }
+
+  /** Returns the stores of waiting records that an earlier deployment has had, and that this one lacks. */
+  #removedRooms(): Room[] {
+    return [...this.#stored].flatMap(([name, { isOnlyAtStart = false }]) => {
+      const topic = `${this.#topology.applicationId}-${name}-changelog`
+      const isGone = name.endsWith(roomSuffix) && this.#stores.every(spec => spec.name !== name)
+      if (!isGone || this.#cluster.known(topic) === undefined) return []
+      return { step: name.slice(0, -roomSuffix.length), topic, isOnlyAtStart }
+    })
+  }
+
+  /**
+   * Without `latest`, a join that needs no repartition has no waiting records. Other removed rooms only earn a warning,
+   * because they never empty while input arrives.
+   */
+  async #checkRemovedRoom({ step, topic, isOnlyAtStart }: Room): Promise<void> {
+    const { applicationId, nodes } = this.#topology
+    if (!isOnlyAtStart || nodes.every(({ name }) => name !== step) || !(await this.#hasEntries(topic))) return
+    throw new TopologyError(
+      `step '${step}' of '${applicationId}' has records that wait until its table has loaded, and would never process them. Run the previous version until it has no lag and then deploy again, or delete topic '${topic}' to drop them`,
+    )
   }
 
   /** A table that gets a changelog of its own would lack the rows that the application has already read. */
@@ -152,12 +183,7 @@ export class Deployment {
         break
       }
     }
-    for (const name of this.#stored.keys()) {
-      const topic = `${applicationId}-${name}-changelog`
-      const isGone = name.endsWith('.waiting') && this.#stores.every(spec => spec.name !== name)
-      if (isGone && this.#cluster.known(topic) !== undefined && (await this.#hasEntries(topic)))
-        this.#warnOfUnread(topic)
-    }
+    for (const { topic } of this.#removedRooms()) if (await this.#hasEntries(topic)) this.#warnOfUnread(topic)
   }
 
   /** Warns of the topics that a pattern skips because of their names, although no deployment is known to own them. */

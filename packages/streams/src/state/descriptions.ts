@@ -10,6 +10,7 @@ export interface Description {
   readonly value: string
   readonly statistic?: StatisticName
   readonly knowsMatches?: boolean
+  readonly isOnlyAtStart?: boolean
 }
 
 /** The statistics whose state is a plain number, as the user's own aggregate may be. */
@@ -25,6 +26,7 @@ export function descriptionOf({ kind, key, value, contents = {} }: StoreSpec): D
     value: familyOf(value),
     ...(statistic !== undefined && { statistic }),
     ...(knowsMatches !== undefined && { knowsMatches }),
+    ...(contents.isOnlyAtStart && { isOnlyAtStart: true }),
   }
 }
 

@@ -9,6 +9,8 @@ export interface Contents {
   readonly statistic?: StatisticName | undefined
   /** For the records of a join: whether the store knows which of them have had a match. */
   readonly knowsMatches?: boolean
+  /** For waiting records: whether they wait only after a start, so that the store empties by itself. */
+  readonly isOnlyAtStart?: boolean
 }
 
 /** @internal */

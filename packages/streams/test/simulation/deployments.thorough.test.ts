@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster } from '@vivarium/kafka-client'
 import { type App, mean, type Stream, session, sum, tumbling } from '../../src/index.ts'
+import { Probe } from '../../src/watermarks/probe.ts'
 import { Disk } from './disk.ts'
 import { countMinutes, hourMs, minuteMs, shopStage } from './shop-stage.ts'
 import { changelog, first, others, second, words } from './stage.ts'
@@ -255,4 +256,25 @@ test('a deployment warns of the records that still wait for a removed join', asy
   await running.stop()
   await start(plain)
   assert.match(warnings.join(), /no longer reads 'app-joined.waiting-changelog', whose last records/)
+})
+
+test('a deployment may remove latest from a join only when no record waits for its table', async t => {
+  const joining =
+    (latest: boolean): Version =>
+    (application, report) =>
+      application
+        .stream(words)
+        .leftJoin('joined', application.table(others), word => word, { latest })
+        .peek(report)
+  const { start, deploy, send, at, world, results, warnings } = await deploying()
+  const loading = t.mock.method(Probe.prototype, 'isAnswered', () => false)
+  const running = await start(joining(true))
+  await send(at(minuteMs))
+  await world.pass(3_000)
+  await running.stop()
+  loading.mock.restore()
+  await assert.rejects(start(joining(false)), /step 'joined' of 'app' has records that wait until its table/)
+  await deploy(joining(true))
+  await deploy(joining(false), 0)
+  assert.deepEqual([results, warnings], [['tea', 'tea'], []])
 })
