@@ -197,6 +197,8 @@ test('the time of a step never goes back, and is passed on only after the result
   watermarkMs = 200
   clock.settle()
   assert.deepEqual([passedOnWhileEmitting, clock.outputMs, restored.value], [[100], 200, 200])
+  clock.advanceTo(150)
+  assert.equal(clock.nowMs, 200)
 })
 
 test('a late record of a join is counted, and appears among the late records of its input', () => {

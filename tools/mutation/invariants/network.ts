@@ -1,6 +1,20 @@
 import type { Breaches } from './breach.ts'
 
 export const network: Breaches = {
+  'broker/src/handlers/large-listings.ts': [
+    {
+      right: 'name === names[at]',
+      wrong: 'true',
+      test: 'broker/test/simulation/careless-clients.thorough.test.ts',
+      title: 'each see only the topics that their ACLs allow',
+    },
+    {
+      right: 'broker.metadata.updates, ',
+      wrong: '',
+      test: 'broker/test/simulation/careless-clients.thorough.test.ts',
+      title: 'the next listing shows all of it',
+    },
+  ],
   'broker/src/network/stored-records.ts': [
     {
       right: 'done += probeBytes',

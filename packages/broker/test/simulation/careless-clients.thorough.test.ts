@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FrameDecoder } from '@vivarium/bytes'
 import {
+  createAcls,
   decodeRequest,
   decodeResponse,
   encodeRequest,
@@ -20,9 +21,13 @@ const range = (length: number) => Array.from({ length }, (_, at) => at)
 const header = { correlationId: 1, clientId: 'careless' }
 
 /** Three brokers, of which the first knows many topics. No broker has their logs. */
-async function clusterWith(topicCount: number, partitionCount: number) {
+async function clusterWith(
+  topicCount: number,
+  partitionCount: number,
+  settings: Record<string, string> = {},
+) {
   const world = new World(1)
-  const cluster = clusterOf(3, world)
+  const cluster = clusterOf(3, world, { settings })
   await start(cluster)
   await world.pass(3_000)
   const { host, broker } = cluster.brokers[0]!
@@ -38,10 +43,15 @@ async function clusterWith(topicCount: number, partitionCount: number) {
     broker!.metadata.update(decodeRequest(request.subarray(4)).body as UpdateMetadataRequest)
   }
   announce(2)
-  const { network } = world.machine('10.0.9.1').start()
+  const client = world.machine('10.0.9.1').start()
 
   /** Sends a request `times` times at once on a new connection, and resolves to the last response. */
-  const send = async (version: number, names: readonly string[] | null, times = 1): Promise<Buffer> => {
+  const send = async (
+    version: number,
+    names: readonly string[] | null,
+    times = 1,
+    { network } = client,
+  ): Promise<Buffer> => {
     const connection = await network.connect({ host, port: brokerPort }, { timeoutMs: 1_000 })
     const topics = (names ?? (version === 0 ? [] : null))?.map(name => ({ name })) ?? null
     const request = encodeRequest(metadata, version, header, { topics } as MetadataRequest)
@@ -79,6 +89,38 @@ test('forty listings of 200,000 partitions cost about as much as one', async () 
   assert.equal(new Set(lengths).size, 1)
   assert.ok(world.nowMs - startedMs < 1_000, `${world.nowMs - startedMs} ms`)
   world.checkTurns()
+})
+
+test('clients that list all topics together each see only the topics that their ACLs allow', async () => {
+  const { world, cluster, send, decoded } = await clusterWith(3, 3_000, {
+    'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer',
+    'allow.everyone.if.no.acl.found': 'true',
+  })
+  const hosts = ['10.0.9.2', '10.0.9.3']
+  const clients = hosts.map(host => world.machine(host).start())
+  const describeTopic = { resourceType: 2, resourcePatternType: 3, operation: 8, permissionType: 3 }
+  const creations = hosts.map((host, at) => ({
+    ...describeTopic,
+    resourceName: `t${at}`,
+    principal: 'User:*',
+    host,
+  }))
+  const address = { host: cluster.brokers[0]!.host, port: brokerPort }
+  const operator = await during(
+    world,
+    'it connects',
+    clients[0]!.network.connect(address, { timeoutMs: 1_000 }),
+  )
+  operator.write(encodeRequest(createAcls, 3, header, { creations }))
+  await world.pass(1_000)
+  const listings = Promise.all(clients.map(client => send(12, null, 1, client)))
+  const seen = (await during(world, 'both are answered', listings)).map(frame =>
+    decoded(12, frame).topics.map(({ name }) => name),
+  )
+  assert.deepEqual(seen, [
+    ['t0', 't2'],
+    ['t1', 't2'],
+  ])
 })
 
 test('a listing shows no part of an update that arrives meanwhile, and the next listing shows all of it', async () => {
