@@ -230,6 +230,22 @@ export const sources = {
       await run('npm', ['install', ...options, '@kafkajs/confluent-schema-registry@4.1.0'])
     },
   },
+  'confluent-client': {
+    what: "Confluent's JavaScript client, built on librdkafka",
+    fetch: async (into: string) => {
+      await need('g++')
+      // The package would download its binary from outside the registries, so this compiles it. Node comes for its headers.
+      await installConda(into, ['librdkafka=2.14.1', 'nodejs=26'])
+      const options = ['--prefix', into, '--no-audit', '--no-fund', '--ignore-scripts']
+      await run('npm', ['install', ...options, '@confluentinc/kafka-javascript@1.9.0'])
+      const script = `mkdir build && g++ -std=c++20 -O2 -w -shared -fPIC -o build/confluent-kafka-javascript.node src/*.cc \
+        -I. -I../../nan -I"$0/include/node" -I"$0/include/librdkafka" -I"$0/include" \
+        -L"$0/lib" -Wl,-rpath,"$0/lib" -lrdkafka -lrdkafka++`
+      await run('sh', ['-c', script, into], {
+        cwd: join(into, 'node_modules/@confluentinc/kafka-javascript'),
+      })
+    },
+  },
   'msk-signer': {
     what: "AWS's signer for IAM authentication with Amazon MSK",
     fetch: async (into: string) => {
