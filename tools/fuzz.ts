@@ -44,7 +44,7 @@ async function command(): Promise<void> {
         'them on mutated files, and sends mutated SASL messages, requests and TLS records to brokers. Fails if a server exits, loses data, blocks for 50 ms, or allocates more than 8 times the size of its input.',
     )
     .option('--inputs <count>', 'minimum number of inputs', whole, 1_000_000)
-    .option('--from <seed>', 'first seed', whole, 1)
+    .option('--from <seed>', 'first seed; default: random', whole, Math.floor(Math.random() * 10 ** 8))
     .addOption(new Option('--target <name>', 'fuzz only this port or file').choices(Object.keys(targets)))
     .option('--jobs <count>', 'how many to run at the same time', whole, availableParallelism())
     .addHelpText(
@@ -64,6 +64,7 @@ async function command(): Promise<void> {
   let failures = 0
   const tell = () =>
     `${done} inputs, ${failures} failures, ${Math.round((performance.now() - startedMs) / 1000)} s`
+  console.error(`Seeds from ${from} …`)
   const progress = setInterval(() => console.error(tell()), 10_000)
   await Promise.all(
     Array.from({ length: Math.min(jobs, tasks.length) }, async (_, job) => {
