@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict'
+import { execFileSync, spawnSync } from 'node:child_process'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { test } from 'node:test'
+import { temporaryFolder } from '../../packages/test-support/src/embedded-server.ts'
+import { type Row, rowsIn, tableOf } from './table.ts'
+
+const skip = process.platform === 'win32' && 'the checks are shell scripts'
+const parts = ['recent', 'old', 'new', 'broken']
+
+/** Makes a repository of two commits, whose parts do what `script` says. */
+function project(folder: string, script = '[ "$2" != broken ]') {
+  const git = (...args: string[]) =>
+    execFileSync('git', ['-c', 'user.name=A', '-c', 'user.email=a@example.org', ...args], { cwd: folder })
+  const commit = () => {
+    git('add', '.')
+    git('commit', '--quiet', '--allow-empty', '--no-gpg-sign', '--no-verify', '--message=change')
+    return `${git('rev-parse', '--short=8', 'HEAD')}`.trim()
+  }
+  const table = join(folder, '.ci/parts.md')
+  mkdirSync(join(folder, '.ci'))
+  const listing = `if [ "$1" = --parts ]; then printf '%s\\n' ${parts.join(' ')}; exit; fi`
+  writeFileSync(join(folder, '.ci/run'), `#!/bin/sh\n${listing}\n${script}\n`, { mode: 0o755 })
+  git('init', '--quiet')
+  const [first, second, head] = [commit(), commit(), commit()]
+  const earlier: Row[] = [
+    { part: 'recent', commit: second!, result: 'passed', minutes: 1 },
+    { part: 'old', commit: first!, result: 'passed', minutes: 500 },
+    { part: 'broken', commit: head!, result: 'failed', minutes: 1 },
+  ]
+  writeFileSync(table, tableOf(earlier))
+  return {
+    head,
+    earlier,
+    rows: () => rowsIn(readFileSync(table, 'utf8'), parts),
+    run(...args: string[]) {
+      const command = ['--conditions=source', resolve('tools/parts/run.ts'), ...args]
+      const { status, stdout, stderr } = spawnSync(process.execPath, command, {
+        cwd: folder,
+        encoding: 'utf8',
+      })
+      return { status, lines: stdout.trim().split('\n'), stderr }
+    },
+  }
+}
+
+test('the parts that have gone longest without a run come first, and a part that has passed is not repeated', {
+  skip,
+}, async () => {
+  await using folder = await temporaryFolder()
+  const { run, rows, head } = project(folder.path)
+  const { status, lines } = run()
+  assert.deepEqual([status, lines], [1, ['new: passed', 'old: passed', 'recent: passed', 'broken: failed']])
+  assert.deepEqual(new Set(rows().map(({ commit }) => commit)), new Set([head]))
+  assert.deepEqual(run().lines, ['broken: failed'])
+  assert.deepEqual(run('old').lines, ['old: passed'])
+})
+
+test('a part that would take too long is left out, and shorter ones still run', { skip }, async () => {
+  await using folder = await temporaryFolder()
+  const { run, rows, earlier } = project(folder.path)
+  assert.deepEqual(run('--minutes', '100').lines.slice(1, 3), [
+    'old: left out, because too little time remains',
+    'recent: passed',
+  ])
+  assert.deepEqual(rows()[1], earlier[1])
+})
+
+test('an interruption keeps the results so far, and the row of the interrupted part', { skip }, async () => {
+  await using folder = await temporaryFolder()
+  const { run, rows, earlier } = project(folder.path, '[ "$2" != old ] || kill $$')
+  assert.match(run().stderr, /old was interrupted by SIGTERM/)
+  assert.deepEqual([rows().slice(0, 2), rows()[2]!.result], [earlier.slice(0, 2), 'passed'])
+})
+
+test('uncommitted changes are refused, because no commit would describe the run', { skip }, async () => {
+  await using folder = await temporaryFolder()
+  const { run } = project(folder.path)
+  writeFileSync(join(folder.path, 'fix.ts'), '')
+  assert.match(run().stderr, /commit your changes first/)
+})
+
+test('the table of this project has a row for each part', { skip }, () => {
+  const names = execFileSync('.ci/run', ['--parts'], { encoding: 'utf8' }).trim().split('\n')
+  const table = readFileSync('.ci/parts.md', 'utf8')
+  const rows = (text: string) => text.split('\n').sort()
+  assert.deepEqual(rows(table), rows(tableOf(rowsIn(table, names))))
+})

@@ -1,0 +1,90 @@
+// `npm run parts`: runs the long checks that are most overdue, and keeps their results in `.ci/parts.md`.
+import { execFileSync, spawnSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { Argument, Command, InvalidArgumentError } from 'commander'
+import { fetchPeer, whatIs } from '../interop/peers.ts'
+import { peersOf, scenarios } from '../interop/scenarios.ts'
+import { dueParts, type Row, rowsIn, tableOf } from './table.ts'
+
+const tableFile = '.ci/parts.md'
+const parts = outputOf('.ci/run', '--parts').split('\n')
+
+const program = new Command('npm run parts --')
+  .description(
+    `Runs the parts of .ci/run --all that have gone longest without a run, and writes each result to ${tableFile}. After Ctrl+C, the table has the results of all parts that have ended.`,
+  )
+  .addArgument(new Argument('[parts...]', 'run these parts, whatever the table says').choices(parts))
+  .option(
+    '--minutes <count>',
+    'start no part that, judged by its last run, would end after this time',
+    positive,
+  )
+  .addHelpText('after', '\nExamples:\n  npm run parts -- --minutes 60\n  npm run parts -- fuzz invariants')
+  .parse()
+const { minutes: maxMinutes = Number.POSITIVE_INFINITY } = program.opts<{ minutes?: number }>()
+const named = program.args
+
+if (outputOf('git', 'status', '--porcelain', '--', '.', `:!${tableFile}`) !== '')
+  program.error(
+    'The table names the commit of each run, so commit your changes first. .ci/run --part PART runs a part without the table.',
+  )
+const commit = outputOf('git', 'rev-parse', '--short=8', 'HEAD')
+const chosen =
+  named.length > 0 ? readRows().filter(({ part }) => named.includes(part)) : dueParts(readRows(), ageOf)
+if (chosen.length === 0) console.log(`All parts have passed on ${commit}.`)
+
+for (const last of chosen) {
+  if (process.uptime() / 60 + (last.minutes ?? 0) > maxMinutes) {
+    console.log(`${last.part}: left out, because too little time remains`)
+    continue
+  }
+  const row = await run(last)
+  writeFileSync(tableFile, tableOf(readRows().map(other => (other.part === row.part ? row : other))))
+  console.log(`${row.part}: ${row.result}`)
+  if (row.result !== 'passed') process.exitCode = 1
+}
+
+async function run({ part, minutes }: Row): Promise<Row> {
+  const missing = await missingPrerequisitesOf(part)
+  if (missing.length > 0) return { part, commit, result: `needs ${missing.join('; ')}`, minutes }
+  const startedMs = performance.now()
+  const { status, signal } = spawnSync('.ci/run', ['--part', part], { stdio: 'inherit' })
+  if (signal !== null) program.error(`${part} was interrupted by ${signal}, so its row stays as it was.`)
+  const result = status === 0 ? 'passed' : 'failed'
+  return { part, commit, result, minutes: Math.ceil((performance.now() - startedMs) / 60_000) }
+}
+
+/** Downloads the programs that a part tests against, and returns the names of those that cannot be had. */
+async function missingPrerequisitesOf(part: string): Promise<string[]> {
+  const paths = scenarios.filter(scenario => `interop-${scenario.part}` === part).map(({ path }) => path)
+  const missing = []
+  for (const peer of peersOf(paths)) {
+    const reason = await fetchPeer(peer)
+    if (reason === null) continue
+    // The reason may name folders and hosts of this machine, so it stays out of the table.
+    console.error(`${part} needs ${whatIs(peer)}: ${reason}`)
+    missing.push(whatIs(peer))
+  }
+  return missing
+}
+
+function readRows(): Row[] {
+  return rowsIn(readFileSync(tableFile, 'utf8'), parts)
+}
+
+/** A commit that this clone lacks is older than all others. */
+function ageOf(earlier: string): number {
+  const { status, stdout } = spawnSync('git', ['rev-list', '--count', `${earlier}..HEAD`], {
+    encoding: 'utf8',
+  })
+  return status === 0 ? Number(stdout) : Number.POSITIVE_INFINITY
+}
+
+function outputOf(command: string, ...args: string[]): string {
+  return execFileSync(command, args, { encoding: 'utf8' }).trim()
+}
+
+function positive(text: string): number {
+  if (!/^[1-9]\d{0,5}$/.test(text)) throw new InvalidArgumentError('Give a whole number of at least 1.')
+  return Number(text)
+}
