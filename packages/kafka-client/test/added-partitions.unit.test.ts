@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { TopicWatch } from '../src/cluster/topic-watch.ts'
 import { Admin, Producer, readTopics } from '../src/index.ts'
 import { type Scene, simulated } from './simulated.ts'
 
@@ -59,3 +60,18 @@ test(
     assert.deepEqual(reader.values, ['new'])
   }),
 )
+
+test('a reader goes on if an added partition has vanished before its first fetch', t =>
+  simulated(async scene => {
+    await scene.topicWith(topic, 1)
+    await using reader = follow(scene, Number.POSITIVE_INFINITY)
+    await scene.waitFor(() => reader.values.length === 1)
+    // The reader's next look shows a third partition, as if the topic had been recreated with two since then.
+    const counts = t.mock.method(TopicWatch.prototype, 'counts', async () => new Map([[topic, 3]]))
+    await new Admin(scene.connect()).createPartitions(topic, 2)
+    await scene.cluster.refresh([topic])
+    await scene.waitFor(() => counts.mock.callCount() > 0, 400_000)
+    await scene.sleep(90_000)
+    await new Producer(scene.connect()).send([{ topic, partition: 1, value: 'later' }])
+    await scene.waitFor(() => reader.values.includes('later'))
+  })())

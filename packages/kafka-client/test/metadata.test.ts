@@ -104,3 +104,19 @@ test('a producer uses added partitions after 5 minutes at the latest', async () 
   await send(10)
   assert.notEqual(producer.lastOffsetOf('growing', 1), null)
 })
+
+test('a client doubts that a topic is missing, however long it has waited for its first broker', async () => {
+  await new Admin(cluster).createTopics([{ name: 'awaited', partitions: 1 }])
+  /** Reaches a broker that has just started, after more than the time for which it doubts an answer. */
+  class Delayed extends Cluster {
+    #hasWaited = false
+    override async refresh(names: readonly string[] | null): Promise<TopicInfo[]> {
+      if (this.#hasWaited) return super.refresh(names)
+      this.#hasWaited = true
+      await this.pause(1_100)
+      return []
+    }
+  }
+  await using client = new Delayed({ bootstrapServers: servers.bootstrap })
+  assert.equal((await client.topic('awaited')).partitions.length, 1)
+})

@@ -71,7 +71,8 @@ test('retention keeps recent records that a damaged time index makes look old', 
   assert.ok(log.isDamaged)
 })
 
-test('a log serves no record while a damaged transaction index hides which ones were aborted', async () => {
+/** Closes a log with an aborted transaction, whose marker is in the first segment or else begins the second. */
+async function closedLogWithAbort(marker: 'first' | 'second') {
   const machine = new SimulatedDirectory(1)
   machine.isScrubbed = true
   const directory = await machine.open()
@@ -84,14 +85,44 @@ test('a log serves no record while a damaged transaction index hides which ones 
   }
   written.producers.admitTransaction(7, 0)
   written.appendAsLeader(batch(['aborted'], { ...producer, baseSequence: 0 }), 0, 'client')
+  if (marker === 'second') written.appendAsLeader(batch(['x'.repeat(800)]), 0, 'client')
   written.appendAsLeader(buildBatch({ ...producer, isControl: true, records: [abort] }), 0, 'coordinator')
   written.appendAsLeader(batch(['x'.repeat(800)]), 0, 'client')
   await machine.run(directory.close())
-  machine.machine.disk.tamper('/logs/t-0/00000000000000000000.txnindex', Buffer.alloc(0))
+  return { machine, disk: machine.machine.disk }
+}
+
+test('a log serves no record while a damaged transaction index hides which ones were aborted', async () => {
+  const { machine, disk } = await closedLogWithAbort('first')
+  disk.tamper('/logs/t-0/00000000000000000000.txnindex', Buffer.alloc(0))
 
   const log = (await machine.open()).get('t', 0)!
   assert.ok(await machine.run(log.findsDamage(log.segments)))
   assert.deepEqual(await machine.run(valuesFrom(log, 0)), [])
+})
+
+test('a lost transaction index is noticed, although its segment has no producer snapshot', async () => {
+  const { machine, disk } = await closedLogWithAbort('second')
+  disk.tamper('/logs/t-0/00000000000000000002.txnindex', Buffer.alloc(0))
+  await machine.run(machine.doors.disk.remove('/logs/t-0/00000000000000000002.snapshot'))
+
+  const log = (await machine.open()).get('t', 0)!
+  assert.ok(await machine.run(log.findsDamage(log.segments)))
+})
+
+test('without a checkpoint, recovery drops a corrupt leader epoch that later batches contradict', async () => {
+  const { machine, directory, disk } = await logOfFive()
+  await machine.run(directory.close())
+  await machine.open()
+  machine.machine.kill()
+  const bytes = Buffer.from(disk.image().get(firstSegment)!)
+  // The checksum of a batch does not cover its leader epoch.
+  bytes.writeInt32BE(1_000, (2 * bytes.length) / 5 + 12)
+  disk.tamper(firstSegment, bytes)
+  disk.install('/logs/t-0/leader-epoch-checkpoint', '0\n0\n')
+
+  const log = (await machine.open()).get('t', 0)!
+  assert.equal(log.leaderEpochs.latest, 2)
 })
 
 const firstSegment = '/logs/t-0/00000000000000000000.log'

@@ -10,6 +10,7 @@ import {
   requestHeader,
   watcherEvent,
 } from '@vivarium/zookeeper-protocol'
+import { readFailoverQuestion } from '@vivarium/zookeeper-protocol/internal'
 import { ZooKeeper, type ZooKeeperOptions } from '../src/index.ts'
 
 /** A clock that advances only through `elapse`. */
@@ -113,6 +114,7 @@ export class Visit {
     }
     this.#decoder.push(chunk, frame => {
       if (this.hello === null) {
+        if (readFailoverQuestion(frame) !== null) return
         this.hello = readConnectRequest(frame).request
         return
       }

@@ -61,3 +61,17 @@ test('a client keeps waiting for a slow handshake as long as the server answers 
   assert.ok(attempt!.isOpen)
   await zk.close()
 })
+
+test('a client soon asks further servers about its silent server, and still hears the answer of the first ones', async () => {
+  const { zk, clock, network, join } = scripted({ connect: 'a,b,c,d,e' })
+  const visit = await join()
+  await clock.elapse(10_000)
+  const terms = { serverId: 1n, timeoutMs: 1_000, pingIntervalMs: 200 }
+  visit.reply(failoverXid, 0n, 0, [failoverTerms as never, terms])
+  const asked = () => network.visits.filter(other => other !== visit && other.isOpen)
+  await clock.elapse(1_000)
+  assert.equal(asked().length, 2)
+  await clock.elapse(terms.timeoutMs)
+  assert.equal(new Set(asked().map(({ host }) => host)).size, 4)
+  await Promise.all([zk.close(), clock.elapse(30_000)])
+})

@@ -3,6 +3,7 @@ import { clients } from './clients.ts'
 import { controller } from './controller.ts'
 import { disks } from './disks.ts'
 import { failover } from './failover.ts'
+import { foundBySeeds } from './found-by-seeds.ts'
 import { logs } from './logs.ts'
 import { mirror } from './mirror.ts'
 import { monitor } from './monitor.ts'
@@ -22,6 +23,7 @@ export const breaches = [
   controller,
   disks,
   failover,
+  foundBySeeds,
   logs,
   mirror,
   monitor,

@@ -1,8 +1,10 @@
 // Histories that need several rare faults in a row, so that the simulation seldom produces them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { Cluster } from '@vivarium/kafka-client'
 import { BatchCursor, buildBatch } from '@vivarium/kafka-protocol'
 import { scanBatches } from '../../src/batches.ts'
+import { FetchSession } from '../../src/mirror/fetch-session.ts'
 import { MirroredPartition, type SourceLog } from '../../src/mirror/mirrored-partition.ts'
 
 function newPartition(): MirroredPartition {
@@ -109,4 +111,21 @@ test('a log that the mirror has not written is never continued', () => {
   const partition = newPartition()
   claim(partition, { leaderEpoch: 0, lastEpoch: 0, logEndOffset: 3 })
   assert.equal(verdictOf(partition), 'unknown origin')
+})
+
+test('a fetch session is renewed, because older brokers do not report the start offset of an idle partition', async () => {
+  let nowMs = 0
+  const epochs: number[] = []
+  const source = {
+    clock: { monotonicMs: () => nowMs },
+    random: { below: () => 0 },
+    broker: async (_id: number, _api: unknown, { sessionEpoch }: { sessionEpoch: number }) => {
+      epochs.push(sessionEpoch)
+      return { errorCode: 0, throttleTimeMs: 0, sessionId: 7, responses: [] }
+    },
+  }
+  const session = new FetchSession(source as unknown as Cluster, 1, 1_000)
+  const partitions = [newPartition()]
+  for (nowMs of [0, 500, 1_000, 1_500, 2_000]) await session.fetch(partitions, 1_000)
+  assert.deepEqual(epochs, [0, 1, 2, 0, 1])
 })

@@ -166,3 +166,13 @@ test('a topic can be deleted, and a broker stops, while remote storage does not 
   const isDeleted = () => cluster.brokers.every(({ broker }) => broker!.replicas.partition('t', 0) === null)
   await world.until('the topic is deleted', 10_000, isDeleted)
 })
+
+test('the followers of an idle partition learn that its remote segments have expired', async () => {
+  const { world, cluster, log, configure } = await tieredTopic()
+  await world.pass(30_000)
+  await configure({ 'retention.bytes': '8000' })
+  await world.until('remote segments have expired', 60_000, () => log().logStartOffset > 0)
+  await world.pass(5_000)
+  const starts = cluster.brokers.map(({ broker }) => broker!.replicas.partition('t', 0)!.log.logStartOffset)
+  assert.deepEqual(new Set(starts), new Set([log().logStartOffset]))
+})

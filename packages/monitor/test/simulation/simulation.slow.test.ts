@@ -18,14 +18,6 @@ test('the monitor reports every outage once and within 30 seconds, and the same 
   assert.deepEqual(await live(26), outcome)
 })
 
-test('a monitor that restarts while its last batch waits for a follower publishes no log entry twice', async () => {
-  await live(216_068_895)
-})
-
-test('a monitor whose clock is a day behind publishes no log entry twice when it retries', async () => {
-  await live(51_882_011)
-})
-
 test('a full shared disk causes one notification, and the ensemble’s failure 30 seconds later causes a second', async () => {
   // The write probe would make the ensemble fail at once, within the first notification.
   const site = new MonitoredSite(110_059_848, { probesWrites: false })

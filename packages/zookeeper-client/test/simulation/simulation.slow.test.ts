@@ -25,14 +25,6 @@ test('recipes keep their guarantees through kills, pauses, partitions, lost repl
   )
 })
 
-test('a registered instance survives a long outage that begins during its request', async () => {
-  assert.ok([...(await live(230307016)).events].includes('long outage'))
-})
-
-test('an instance that is asked to stop during a long outage leaves its group afterwards', async () => {
-  assert.ok([...(await live(554632948)).events].includes('long outage'))
-})
-
 test('the same seed always gives the same history', async () => {
   for (const seed of [1, 2]) assert.deepEqual(await live(seed), await live(seed))
 })

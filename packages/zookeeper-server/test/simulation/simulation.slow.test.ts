@@ -2,22 +2,9 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { live } from './scenario.ts'
 
-/** Seeds that once failed. */
-const mendedSeeds = [
-  // A session expired just before the last check.
-  210_339_674,
-  // A client asked only an unreachable server and a leaderless observer about its silent server.
-  165,
-  // An injected disk stall lasted longer than the time that is allowed for recovery.
-  270_992_798,
-  // The leader was paused just after a follower had reconnected.
-  760_544_089,
-  // A client withdrew its question from the only server that could answer it.
-  253_667_313, 379_752_321,
-]
 const seeds =
   process.env.SEED === undefined
-    ? [...Array.from({ length: Number(process.env.SEEDS ?? 40) }, (_, i) => i + 1), ...mendedSeeds]
+    ? Array.from({ length: Number(process.env.SEEDS ?? 40) }, (_, i) => i + 1)
     : [Number(process.env.SEED)]
 
 test('ensembles keep all acknowledged writes in the guaranteed order through kills, network partitions and power losses', async () => {

@@ -11,7 +11,7 @@ async function sceneWithKeptTopic() {
   await site.write({ a: '1' })
   const topicId = site.logOn(1).topicId!
   await site.delete()
-  const { keptTopics, zookeeper, clock } = site.server(1).broker!
+  const { keptTopics, zookeeper, clock, replicas } = site.server(1).broker!
   const kept = (await site.run(keptTopics.store.find(topicId)))!
   const saveOutcome = (status: Transaction['status']) => {
     const transaction = {
@@ -27,7 +27,8 @@ async function sceneWithKeptTopic() {
     const znode = await site.run(zookeeper.read(`${keptTransactionsPath}/${topicId}/${kept.deletedMs}-7`))
     return znode && JSON.parse(String(znode.data))
   }
-  return { run: site.run, keptTopics, kept, saveOutcome, savedOutcome }
+  const directory = replicas.directories()[0]!
+  return { run: site.run, world: site.world, directory, keptTopics, kept, saveOutcome, savedOutcome }
 }
 
 test('a purged topic is not undeleted, whether the undelete has read it before or after the purge', async () => {
@@ -59,4 +60,18 @@ test('no outcome is saved for a topic that is undeleted just after the coordinat
   })
   await assert.rejects(saveOutcome('PrepareCommit'), { codeName: 'NONODE' })
   assert.equal(await savedOutcome(), null)
+})
+
+test('a purge is answered only after the files that are being removed in the background are gone', async () => {
+  const { run, world, keptTopics, kept, directory } = await sceneWithKeptTopic()
+  const removal = Promise.withResolvers<void>()
+  directory.removals.add(removal.promise)
+  let isAnswered = false
+  const purging = keptTopics.purge(kept.topicId).finally(() => {
+    isAnswered = true
+  })
+  await world.pass(5_000)
+  assert.equal(isAnswered, false)
+  removal.resolve()
+  assert.equal(await run(purging), errorCode.NONE)
 })

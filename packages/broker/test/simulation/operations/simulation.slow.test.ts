@@ -5,10 +5,8 @@ import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
 const onlySeed = process.env.SEED
-/** Seeds that have found a bug. */
-const failedBefore = [
-  1, 3, 4, 14, 25, 28, 29, 32, 33, 35, 57, 58, 279, 290, 334, 506, 521, 985, 854109848, 974222832,
-]
+/** These seeds have found bugs for which no scripted test is known. */
+const failedBefore = [1, 3, 4, 14, 29, 32, 33, 35, 57, 58]
 /** Enough seeds for the rarest operation. Each change of the code gives the seeds other histories. */
 const maxSeeds = 60
 

@@ -1,0 +1,143 @@
+import type { Breaches } from './breach.ts'
+
+/**
+ * Bugs that a random seed of a simulation has found. A seed gets another history whenever the code changes, so a
+ * scripted test guards each of them instead.
+ */
+export const foundBySeeds: Breaches = {
+  'broker/src/metadata/entity-configs.ts': [
+    {
+      right:
+        "await this.#broker.zookeeper.sync(paths.configs('topics'))\n    await this.#load(`topics/${name}`)",
+      wrong: 'await this.#load(`topics/${name}`)',
+      test: 'broker/test/simulation/deletion/stale-configuration.test.ts',
+      title: 'from a lagging ZooKeeper server',
+    },
+  ],
+  'broker/src/undelete/kept-topics.ts': [
+    {
+      right: '({ removals }) => [...removals]',
+      wrong: '() => []',
+      test: 'broker/test/simulation/deletion/undelete-races.unit.test.ts',
+      title: 'a purge is answered only after',
+    },
+  ],
+  'broker/src/tiering/segment-maintenance.ts': [
+    {
+      right: 'partition.wake()',
+      wrong: '',
+      test: 'broker/test/simulation/tiers.slow.test.ts',
+      title: 'learn that its remote segments have expired',
+    },
+  ],
+  'broker/src/replication/replica-manager.ts': [
+    {
+      right: 'this.partition(topic, partition)?.wake()',
+      wrong: '{}',
+      test: 'broker/test/simulation/fetch-sessions.unit.test.ts',
+      title: 'retention has advanced the log start offset',
+    },
+  ],
+  'broker/src/replication/replica-fetcher.ts': [
+    {
+      right: 'incompleteBatchOffset(partition, records)',
+      wrong: 'null',
+      test: 'broker/test/simulation/repair.thorough.test.ts',
+      title: 'its recovery point lies inside that batch',
+    },
+  ],
+  'broker/src/controller/failover.ts': [
+    {
+      right: 'yield* renewReassignments(context)',
+      wrong: '',
+      test: 'broker/test/partition-moves.unit.test.ts',
+      title: 'had only stored when it stopped',
+    },
+  ],
+  'log-storage/src/readable-log.ts': [
+    {
+      right: 'return this.slice(offset, maxBytes, upTo)',
+      wrong: 'continue',
+      test: 'log-storage/test/replaced-segments.unit.test.ts',
+      title: 'a fetch skips no segment',
+    },
+  ],
+  'log-storage/src/producers/producer-state.ts': [
+    {
+      right: ' && nowMs - appendedMs >= graceMs',
+      wrong: '',
+      test: 'log-storage/test/producers.unit.test.ts',
+      title: 'a producer of old records is kept',
+    },
+  ],
+  'log-storage/src/integrity/log-verifier.ts': [
+    {
+      right: 'this.#producersAtStart.get(info)',
+      wrong: 'undefined',
+      test: 'log-storage/test/damage.unit.test.ts',
+      title: 'its segment has no producer snapshot',
+    },
+  ],
+  'log-storage/src/recovery/log-recovery.ts': [
+    {
+      right: "? 'observe' :",
+      wrong: "? 'assign' :",
+      test: 'log-storage/test/damage.unit.test.ts',
+      title: 'recovery drops a corrupt leader epoch',
+    },
+  ],
+  'zookeeper-server/src/quorum/failover/fast-failover.ts': [
+    {
+      right: 'this.#leave(`server ${sid} has restarted`)',
+      wrong: '',
+      test: 'zookeeper-server/test/simulation/fast-failover.unit.test.ts',
+      title: 'loses power and restarts before it is suspected',
+    },
+  ],
+  'zookeeper-client/src/server-watch.ts': [
+    {
+      right: 'count < others.length ?',
+      wrong: 'false ?',
+      test: 'zookeeper-client/test/server-watch.unit.test.ts',
+      title: 'soon asks further servers',
+    },
+    {
+      right: 'questionTimeouts.sameServers * terms.timeoutMs',
+      wrong: 'timeouts * terms.timeoutMs',
+      test: 'zookeeper-client/test/server-watch.unit.test.ts',
+      title: 'soon asks further servers',
+    },
+  ],
+  'kafka-client/src/cluster/cluster.ts': [
+    {
+      right: 'return await find()',
+      wrong: '',
+      test: 'kafka-client/test/metadata.test.ts',
+      title: 'however long it has waited for its first broker',
+    },
+  ],
+  'kafka-client/src/consumer/read-topics.ts': [
+    {
+      right: 'awaitsPartitions: !untilEnd',
+      wrong: 'awaitsPartitions: false',
+      test: 'kafka-client/test/added-partitions.unit.test.ts',
+      title: 'has vanished before its first fetch',
+    },
+  ],
+  'monitor/src/publish/log-shipper.ts': [
+    {
+      right: 'await this.#connection.untilReplicated(topic)',
+      wrong: '',
+      test: 'monitor/test/simulation/unreplicated-logs.unit.test.ts',
+      title: 'publishes no log entry twice',
+    },
+  ],
+  'backup/src/mirror/fetch-session.ts': [
+    {
+      right: 'nowMs - this.#startedMs > this.#lifetimeMs',
+      wrong: 'false',
+      test: 'backup/test/mirror/mirrored-partition.unit.test.ts',
+      title: 'a fetch session is renewed',
+    },
+  ],
+}
