@@ -4,23 +4,21 @@ import { Consumer } from '@platformatic/kafka'
 import { Cluster, GroupConsumer } from '@vivarium/kafka-client'
 import * as adapter from '@vivarium/kafkajs'
 import kafkajs from 'kafkajs'
+import { confluentClient, type Setup, tls } from './client-settings.ts'
 
 type Take = (value: Buffer | null | undefined) => void
 
-const [client, broker, topic, shape, records] = process.argv.slice(2) as [
-  string,
-  string,
-  string,
-  string,
-  string,
-]
+type Arguments = [string, string, string, Setup, string, string]
+
+const [client, broker, topic, setup, shape, records] = process.argv.slice(2) as Arguments
+const isProduction = setup === 'production'
 const groupId = `reader-${process.pid}`
 const isBatch = shape === 'batch'
 
 /** Each gives all records of the topic to a function, one by one or in the batches in which they come. */
 const readers: Record<string, (take: Take) => Promise<unknown>> = {
   async ours(take) {
-    const cluster = new Cluster({ bootstrapServers: broker })
+    const cluster = new Cluster({ bootstrapServers: broker, tls: isProduction && tls })
     const consumer = new GroupConsumer(cluster, { groupId, topics: [topic], startAt: 'earliest' })
     if (isBatch)
       return consumer.eachBatch(batch => {
@@ -31,8 +29,24 @@ const readers: Record<string, (take: Take) => Promise<unknown>> = {
   kafkajs: take => readWith(kafkajs as unknown as typeof adapter, take),
   adapter: take => readWith(adapter, take),
   async '@platformatic/kafka'(take) {
-    const consumer = new Consumer({ groupId, clientId: 'bench', bootstrapBrokers: [broker] })
+    const consumer = new Consumer({
+      groupId,
+      clientId: 'bench',
+      bootstrapBrokers: [broker],
+      ...(isProduction && { tls }),
+    })
     for await (const { value } of await consumer.consume({ topics: [topic], mode: 'earliest' })) take(value)
+  },
+  async Confluent(take) {
+    const consumer = confluentClient(broker, setup).consumer({
+      'group.id': groupId,
+      'auto.offset.reset': 'earliest',
+      // By default, a batch has at most 32 records.
+      'js.consumer.max.batch.size': -1,
+    })
+    await consumer.connect()
+    await consumer.subscribe({ topic })
+    return run(consumer, take)
   },
 }
 
@@ -40,6 +54,10 @@ async function readWith({ Kafka, logLevel }: typeof adapter, take: Take): Promis
   const consumer = new Kafka({ brokers: [broker], logLevel: logLevel.NOTHING }).consumer({ groupId })
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
+  return run(consumer, take)
+}
+
+function run(consumer: Pick<adapter.Consumer, 'run'>, take: Take): Promise<void> {
   if (!isBatch) return consumer.run({ eachMessage: async ({ message }) => take(message.value) })
   return consumer.run({
     eachBatch: async ({ batch }) => {

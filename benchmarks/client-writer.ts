@@ -4,6 +4,7 @@ import { Producer as PlatformaticProducer, stringSerializers } from '@platformat
 import { Cluster, Producer } from '@vivarium/kafka-client'
 import * as adapter from '@vivarium/kafkajs'
 import kafkajs from 'kafkajs'
+import { confluentClient, eventOf, lingerMs, type Setup, tls } from './client-settings.ts'
 
 interface Message {
   key: string
@@ -12,16 +13,24 @@ interface Message {
 
 type Send = (messages: Message[]) => Promise<unknown>
 
-const [client, broker, topic, ...numbers] = process.argv.slice(2) as [string, string, string, ...string[]]
+type Arguments = [string, string, string, Setup, ...string[]]
+
+const [client, broker, topic, setup, ...numbers] = process.argv.slice(2) as Arguments
 const [size, recordsPerCall, calls] = numbers.map(Number) as [number, number, number]
 
 const warmUpMicroseconds = 1_000_000
 const measuredMicroseconds = 1_500_000
 const checkMs = 5
+const distinctRecords = 10_000
+const isProduction = setup === 'production'
+const compression = isProduction ? 'zstd' : 'none'
 
 const senders: Record<string, () => Promise<Send>> = {
   async ours() {
-    const producer = new Producer(new Cluster({ bootstrapServers: broker }))
+    const producer = new Producer(new Cluster({ bootstrapServers: broker, tls: isProduction && tls }), {
+      compression,
+      lingerMs,
+    })
     return messages => producer.send(messages.map(({ key, value }) => ({ topic, key, value })))
   },
   kafkajs: () => senderOf(kafkajs as unknown as typeof adapter),
@@ -31,8 +40,21 @@ const senders: Record<string, () => Promise<Send>> = {
       clientId: 'bench',
       bootstrapBrokers: [broker],
       serializers: stringSerializers,
+      acks: -1,
+      idempotent: true,
+      compression,
+      ...(isProduction && { tls }),
     })
     return messages => producer.send({ messages: messages.map(({ key, value }) => ({ topic, key, value })) })
+  },
+  async Confluent() {
+    const producer = confluentClient(broker, setup).producer({
+      'enable.idempotence': true,
+      'compression.codec': compression,
+      'linger.ms': lingerMs,
+    })
+    await producer.connect()
+    return messages => producer.send({ topic, messages })
   },
 }
 
@@ -55,7 +77,7 @@ async function run(send: Send, microseconds: number): Promise<number> {
   }, checkMs)
   let records = 0
   const sendAll = async () => {
-    for (; used < microseconds; records += recordsPerCall) await send(messages)
+    for (; used < microseconds; records += recordsPerCall) await send(batches[sent++ % batches.length]!)
   }
   await Promise.all(Array.from({ length: calls }, sendAll))
   clearInterval(watch)
@@ -63,10 +85,13 @@ async function run(send: Send, microseconds: number): Promise<number> {
   return (user + system) / records
 }
 
-const messages = Array.from({ length: recordsPerCall }, (_, i) => ({
-  key: `key-${i}`,
-  value: 'x'.repeat(size),
-}))
+const batches = Array.from({ length: distinctRecords / recordsPerCall }, (_, call) =>
+  Array.from({ length: recordsPerCall }, (_, i) => {
+    const index = call * recordsPerCall + i
+    return { key: `key-${index % 100}`, value: eventOf(index, size) }
+  }),
+)
+let sent = 0
 const send = await senders[client]!()
 await run(send, warmUpMicroseconds)
 console.log(await run(send, measuredMicroseconds))

@@ -3,7 +3,8 @@ import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
-import { compileRdkafkaPerformance } from './load-program.ts'
+import { fetchPeer, whatIs } from '../tools/interop/peers.ts'
+import { eventOf, lingerMs, type Setup } from './client-settings.ts'
 import type { Options } from './options.ts'
 import { less, type Row } from './results.ts'
 import { inRounds, type Turn } from './rounds.ts'
@@ -13,10 +14,11 @@ import { ours } from './sides.ts'
 const execute = promisify(execFile)
 
 /** Returns the CPU time for each record in µs. Every client runs in its own process. */
-type Measure = (broker: string, topic: string) => Promise<number>
+type Measure = (broker: string, topic: string, setup: Setup) => Promise<number>
 
 interface Workload {
   name: string
+  setup?: Setup
   /** Size of the records that the topic must have. */
   reads?: number
   /** The measured clients, by name; `ours` is @vivarium/kafka-client. */
@@ -24,42 +26,36 @@ interface Workload {
 }
 
 const partitions = 6
-const sizes = [100, 1_000]
+const fastest = ['ours', '@platformatic/kafka', 'Confluent']
+const variants = [
+  { size: 100, setup: 'plain', suffix: '' },
+  { size: 1_000, setup: 'plain', suffix: '' },
+  { size: 100, setup: 'production', suffix: ', TLS and zstd' },
+  { size: 1_000, setup: 'production', suffix: ', TLS and zstd' },
+] as const
 /** Records in one call, and number of calls that wait for their answer at the same time. */
 const shapes = [
   { called: 'one record a call', recordsPerCall: 1, calls: 100 },
   { called: '100 records a call', recordsPerCall: 100, calls: 10 },
 ]
-/** Number of bytes that librdkafka's own program writes in a second or two. */
-const writtenBytes = 400_000_000
 const readBytes = 300_000_000
 
 const workloads: readonly Workload[] = [
-  ...sizes.flatMap(size =>
+  ...variants.flatMap(({ size, setup, suffix }) =>
     shapes.map(({ called, recordsPerCall, calls }) => ({
-      name: `write ${size} bytes, ${called}`,
-      clients: {
-        ...Object.fromEntries(
-          ['ours', 'kafkajs', '@platformatic/kafka'].map(client => [
-            client,
-            writes(client, size, recordsPerCall, calls),
-          ]),
-        ),
-        // librdkafka has no call for several records, and needs none: it collects them in another thread.
-        ...(recordsPerCall > 1 && { librdkafka: writesInC(size) }),
-      },
+      name: `write ${size} bytes, ${called}${suffix}`,
+      setup,
+      clients: Object.fromEntries(
+        fastest.map(client => [client, writes(client, size, recordsPerCall, calls)]),
+      ),
     })),
   ),
-  ...sizes.flatMap(size =>
+  ...variants.flatMap(({ size, setup, suffix }) =>
     ['record', 'batch'].map(shape => ({
-      name: `read ${size} bytes, one ${shape} a call`,
+      name: `read ${size} bytes, one ${shape} a call${suffix}`,
+      setup,
       reads: size,
-      clients: {
-        ...Object.fromEntries(
-          ['ours', 'kafkajs', '@platformatic/kafka'].map(client => [client, reads(client, size, shape)]),
-        ),
-        librdkafka: readsInC(size),
-      },
+      clients: Object.fromEntries(fastest.map(client => [client, reads(client, size, shape)])),
     })),
   ),
   ...shapes.map(({ called, recordsPerCall, calls }) => ({
@@ -91,11 +87,11 @@ const workloads: readonly Workload[] = [
 const countOf = (size: number) => Math.min(readBytes / size, 1_000_000)
 
 function reads(client: string, size: number, shape: string): Measure {
-  return (broker, topic) => runClient('client-reader.ts', client, broker, topic, shape, countOf(size))
+  return (...where) => runClient('client-reader.ts', client, ...where, shape, countOf(size))
 }
 
 function writes(client: string, size: number, recordsPerCall: number, calls: number): Measure {
-  return (broker, topic) => runClient('client-writer.ts', client, broker, topic, size, recordsPerCall, calls)
+  return (...where) => runClient('client-writer.ts', client, ...where, size, recordsPerCall, calls)
 }
 
 /** Runs one of the programs beside this file, which print one number. */
@@ -105,59 +101,28 @@ async function runClient(file: string, ...args: readonly (string | number)[]): P
   return Number(stdout)
 }
 
-function writesInC(size: number): Measure {
-  return async (broker, topic) => {
-    const count = Math.min(writtenBytes / size, 2_000_000)
-    const args = ['-P', '-q', '-a', '-1', '-b', broker, '-t', topic, '-s', String(size), '-c', String(count)]
-    return runInC(args, count)
-  }
-}
-
-function readsInC(size: number): Measure {
-  return (broker, topic) => {
-    const args = [
-      '-G',
-      `librdkafka-${process.pid}-${Date.now()}`,
-      '-q',
-      '-b',
-      broker,
-      '-X',
-      'auto.offset.reset=earliest',
-    ]
-    return runInC([...args, '-t', topic, '-c', String(countOf(size))], countOf(size))
-  }
-}
-
-/** Returns the CPU time of librdkafka's own program for each record in µs. */
-async function runInC(options: readonly string[], count: number): Promise<number> {
-  const args = ['-c', 'TIMEFORMAT="%U %S"; time "$@"', 'bash', compileRdkafkaPerformance(), ...options]
-  const { stderr } = await execute('bash', args)
-  const [user, system] = stderr.trim().split('\n').at(-1)!.split(' ').map(Number)
-  return ((user! + system!) * 1e6) / count
-}
-
 /** Writes the records that clients will read, unless they are there. */
-async function fill(cluster: Cluster, topic: string, size: number): Promise<void> {
+async function fill(cluster: Cluster, topic: string, size: number, setup: Setup): Promise<void> {
   const ends = await offsetsOf(cluster, [{ topic, partition: 0 }], 'latest')
   if (ends[0]!.offset > 0) return
-  const producer = new Producer(cluster)
-  const value = Buffer.alloc(size, 'x')
+  const producer = new Producer(cluster, { compression: setup === 'production' ? 'zstd' : 'none' })
+  const values = Array.from({ length: 10_000 }, (_, i) => Buffer.from(eventOf(i, size)))
   for (let i = 0; i < countOf(size); i++) {
-    producer.add(topic, i % partitions, Buffer.from(`key-${i % 100}`), value, Date.now())
+    producer.add(topic, i % partitions, Buffer.from(`key-${i % 100}`), values[i % values.length]!, Date.now())
     if (producer.bufferedBytes > 16_000_000) await producer.flush()
   }
   await producer.close()
 }
 
 /** Explanation of the figures, for readers of results.md. */
-export const method = `These rows show how much CPU time a client program uses per record. The topic has ${partitions} partitions on a Vivarium broker, and all
-clients use their default settings.
+export const method = `These rows show how much CPU time a client program uses per record, in all its threads. The topic has ${partitions} partitions on a Vivarium
+broker. "Confluent" is \`@confluentinc/kafka-javascript\`, in which the C library librdkafka does the work.
 
-- Consumers belong to a consumer group, and access the value of each record.
-- Producers send strings. A producer that passes one record to each \`send\` keeps ${shapes[0]!.calls} calls in flight. A producer that passes
-  ${shapes[1]!.recordsPerCall} records keeps ${shapes[1]!.calls} calls in flight.
-- In the "kafkajs API" rows, the same program runs once with \`vivarium/kafkajs\` and once with kafkajs.
-- librdkafka, the C client, is measured with its own tool \`rdkafka_performance\`, which writes records without keys.
+- Consumers belong to a consumer group, and access the value of each record. \`@platformatic/kafka\` always delivers single records.
+- Producers send strings with \`acks=all\` and idempotence. A producer that passes one record to each \`send\` keeps ${shapes[0]!.calls} calls in flight.
+  A producer that passes ${shapes[1]!.recordsPerCall} records keeps ${shapes[1]!.calls} calls in flight.
+- Vivarium's producer and Confluent's linger for ${lingerMs} ms. \`@platformatic/kafka\` has no such option, so it sends more and smaller batches.
+- In the "kafkajs API" rows, the same program runs once with \`vivarium/kafkajs\` and once with kafkajs, each with its default settings.
 - Some rows give elapsed time instead of CPU time. They show whether a busy consumer slows down when it shares its connections with idle
   consumers.`
 
@@ -165,17 +130,19 @@ clients use their default settings.
 export async function* measure(options: Options): AsyncGenerator<Row> {
   const wanted = workloads.filter(({ name }) => options.isWanted(name))
   if (wanted.length === 0) return
+  const problem = await fetchPeer('confluent-client')
+  if (problem !== null) throw new Error(`the download of ${whatIs('confluent-client')} failed: ${problem}`)
   await using servers = new Servers(ours)
-  const [started] = await servers.startCluster(1)
-  const broker = `127.0.0.1:${started!.plain}`
-  await using cluster = new Cluster({ bootstrapServers: broker })
-  for (const [index, { name, reads: size, clients }] of wanted.entries()) {
-    const topic = size === undefined ? `workload-${index}` : `records-of-${size}`
+  const [ports] = await servers.startCluster(1)
+  await using cluster = new Cluster({ bootstrapServers: `127.0.0.1:${ports!.plain}` })
+  for (const [index, { name, setup = 'plain', reads: size, clients }] of wanted.entries()) {
+    const broker = `127.0.0.1:${setup === 'plain' ? ports!.plain : ports!.tls}`
+    const topic = size === undefined ? `workload-${index}` : `${setup}-records-of-${size}`
     await new Admin(cluster).createTopics([{ name: topic, partitions }])
-    if (size !== undefined) await fill(cluster, topic, size)
+    if (size !== undefined) await fill(cluster, topic, size, setup)
     const turns: Record<string, Turn> = {}
     for (const [client, run] of Object.entries(clients))
-      turns[client] = async () => [less(name, 'µs', await run(broker, topic))]
+      turns[client] = async () => [less(name, 'µs', await run(broker, topic, setup))]
     yield* await inRounds(options, turns)
   }
 }

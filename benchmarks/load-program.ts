@@ -1,5 +1,5 @@
 import { execFile, execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync } from 'node:fs'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
@@ -41,25 +41,6 @@ export function compileTlsLoad(): boolean {
       "TLS is not measured, because OpenSSL's headers are missing. Install libssl-dev (Debian) or openssl-devel (Fedora).",
     )
   return status === 0
-}
-
-/**
- * Compiles librdkafka's own program for measurements, from the sources in the package that binds it to Node.
- * Takes some minutes once.
- */
-export function compileRdkafkaPerformance(): string {
-  const folder = join(cache, 'package/deps/librdkafka')
-  const program = join(folder, 'examples/rdkafka_performance')
-  if (existsSync(program)) return program
-  mkdirSync(cache, { recursive: true })
-  const script = `npm pack --silent node-rdkafka@3.6.1
-    tar xzf node-rdkafka-3.6.1.tgz package/deps/librdkafka
-    cd package/deps/librdkafka
-    bash ./configure --disable-gssapi --disable-ssl --disable-curl --disable-zstd --disable-lz4-ext
-    make -C src librdkafka.a
-    make -C examples rdkafka_performance`
-  execFileSync('sh', ['-e', '-c', script], { cwd: cache, stdio: ['ignore', 'ignore', 'pipe'] })
-  return program
 }
 
 function compile(program: Program, source: string, options: readonly string[] = []): void {

@@ -39,7 +39,12 @@ export const published: Readonly<Record<string, Selection>> = {
   Streams: { only: ['exactly once'], rows: /./ },
   Nexmark: { only: [''], rows: /./ },
   Clients: {
-    only: ['kafkajs API: write 100 bytes, one', 'kafkajs API: read 100 bytes, one record'],
+    only: [
+      'write 100 bytes, one',
+      'write 1000 bytes, 100',
+      'read 100 bytes, one record',
+      'read 1000 bytes, one batch',
+    ],
     rows: /./,
   },
   Logs: {
