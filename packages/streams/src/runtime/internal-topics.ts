@@ -173,9 +173,10 @@ async function createWithinPolicy(admin: Admin, topics: readonly NewTopic[]): Pr
 }
 
 function withDefaultSizes(topic: NewTopic): NewTopic {
-  const { [sizeSetting]: _, ...configs } = topic.configs ?? {}
-  if (configs['segment.bytes'] === anySize['segment.bytes']) delete configs['segment.bytes']
-  return { ...topic, configs }
+  const isRaised = (name: string, value: string) =>
+    name === sizeSetting || (name === 'segment.bytes' && value === anySize[name])
+  const kept = Object.entries(topic.configs ?? {}).filter(([name, value]) => !isRaised(name, value))
+  return { ...topic, configs: Object.fromEntries(kept) }
 }
 
 function changelogConfigs(spec: StoreSpec): Record<string, string> {
