@@ -7,9 +7,8 @@ import type { Breaches } from './breach.ts'
 export const foundBySeeds: Breaches = {
   'broker/src/metadata/entity-configs.ts': [
     {
-      right:
-        "await this.#broker.zookeeper.sync(paths.configs('topics'))\n    await this.#load(`topics/${name}`)",
-      wrong: 'await this.#load(`topics/${name}`)',
+      right: "await this.#broker.zookeeper.sync(paths.configs('topics'))\n    await this.#load(`topics/",
+      wrong: 'await this.#load(`topics/',
       test: 'broker/test/simulation/deletion/stale-configuration.test.ts',
       title: 'from a lagging ZooKeeper server',
     },
@@ -88,8 +87,8 @@ export const foundBySeeds: Breaches = {
   ],
   'zookeeper-server/src/quorum/failover/fast-failover.ts': [
     {
-      right: 'this.#leave(`server ${sid} has restarted`)',
-      wrong: '',
+      right: 'this.#leaveRestartedMaster(sid, heartbeat)',
+      wrong: '{}',
       test: 'zookeeper-server/test/simulation/fast-failover.unit.test.ts',
       title: 'loses power and restarts before it is suspected',
     },
