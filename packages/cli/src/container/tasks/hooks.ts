@@ -16,7 +16,7 @@ import { itemsOf, packItems, parseDeclaration, unpackItems } from './declaration
 import { finishResize } from './finish-resize.ts'
 import { prepareResize } from './prepare-resize.ts'
 import { provision } from './provision.ts'
-import type { Release, StatefulSet } from './release.ts'
+import { containerOf, type Release, type StatefulSet } from './release.ts'
 import { EnsembleResize } from './resize-ensemble.ts'
 import { checkPassword, createMissingSecrets, protectSecrets } from './secrets.ts'
 import type { TaskContext } from './task.ts'
@@ -98,7 +98,7 @@ async function approve(release: Release, { spec }: StatefulSet): Promise<void> {
   const drained = spec.replicas > desired.brokers ? `${spec.replicas} to ${desired.brokers}` : null
   await annotate('statefulsets', 'broker', { 'vivarium/drained': drained })
 
-  const password = spec.template.spec.containers[0]!.env?.find(
+  const password = containerOf(spec.template.spec, 'broker').env?.find(
     ({ name }) => name === 'VIVARIUM_SASL_PASSWORD',
   )
   if ((password?.valueFrom?.secretKeyRef?.name ?? '') === desired.adminSecret) return

@@ -23,7 +23,10 @@ const schema = z.object({
   revision: z.string(),
   /** The number of ZooKeeper servers, which is 0 if the release only watches an existing cluster. */
   ensembleSize: z.int(),
-  /** The image of all pods. Charts before 0.4 do not name it, and cannot resize the ensemble. */
+  /**
+   * The image that the values name. Tools such as Kustomize may have replaced it in the manifests, so it is
+   * never written to a pod. Charts before 0.4 do not name it, and cannot resize the ensemble.
+   */
   image: z.string().optional(),
   brokers: z.int(),
   minIsr: z.int(),
@@ -48,7 +51,7 @@ export interface StatefulSet extends KubernetesObject {
     readonly replicas: number
     readonly template: {
       readonly metadata: { readonly labels: Readonly<Record<string, string>> }
-      readonly spec: { readonly containers: readonly { readonly env?: readonly Variable[] }[] }
+      readonly spec: PodSpec
     }
   }
   readonly status?: {
@@ -56,6 +59,20 @@ export interface StatefulSet extends KubernetesObject {
     readonly readyReplicas?: number
     readonly updatedReplicas?: number
   }
+}
+
+export interface PodSpec {
+  readonly containers: readonly {
+    readonly name: string
+    readonly image: string
+    readonly env?: readonly Variable[]
+  }[]
+  readonly imagePullSecrets?: readonly { readonly name: string }[]
+}
+
+/** Returns the chart's own container. It need not be the first, because Kustomize puts sidecars before it. */
+export function containerOf({ containers }: PodSpec, component: string): PodSpec['containers'][number] {
+  return containers.find(({ name }) => name === component) ?? containers[0]!
 }
 
 interface Variable {
@@ -110,6 +127,14 @@ export class Release {
     const name = this.nameOf('release-state')
     while (!(await this.namespace.patch('configmaps', name, { data })))
       await this.namespace.create('configmaps', { metadata: { name } })
+  }
+
+  /** Returns the pod of this Job as it was applied, with the changes of tools such as Kustomize. */
+  async ownPod(): Promise<PodSpec> {
+    const job = await this.namespace.get<{ spec: { template: { spec: PodSpec } } }>('jobs', this.#jobName)
+    if (job === null)
+      throw new EnvironmentError(`The Job ${this.#jobName} has been deleted. Fix: apply the change again`)
+    return job.spec.template.spec
   }
 
   /**

@@ -19,12 +19,13 @@
  *   interrupted change can be repeated or reverted.
  * - While the size is changing, the admission policy refuses all manifests for the ZooKeeper StatefulSet.
  * - Only this Job has the password for `reconfig`, and that password permits nothing else.
+ * - What tools such as Kustomize have changed in the servers' pods stays as it is.
  */
 import { createHash, randomBytes } from 'node:crypto'
 import { ToolError } from '../../tool/tool-error.ts'
 import { type EnsembleRecord, ensembleVariable, serverIdOf } from '../ensemble-record.ts'
 import { EnsembleMembers } from './ensemble-members.ts'
-import type { Release, StatefulSet } from './release.ts'
+import { containerOf, type PodSpec, type Release, type StatefulSet } from './release.ts'
 import type { TaskContext } from './task.ts'
 
 const sizeAnnotation = 'vivarium/ensemble-size'
@@ -115,32 +116,21 @@ export class EnsembleResize {
     const record = this.#record
     // The record may lag behind by one step.
     if (record?.isActive) return this.#members.size(record.members.length)
-    const listed = this.#container.env?.find(({ name }) => name === 'ZOO_SERVERS')?.value
+    const { env } = containerOf(this.#servers.spec.template.spec, 'zookeeper')
+    const listed = env?.find(({ name }) => name === 'ZOO_SERVERS')?.value
     return record?.members.length ?? listed?.trim().split(/\s+/).length ?? this.#servers.spec.replicas
   }
 
-  get #container() {
-    return this.#servers.spec.template.spec.containers[0]!
-  }
-
-  /** Restarts the members with the record. Pods of an earlier release need the new image to understand it. */
+  /** Restarts the members with the record. */
   async #enableReconfiguration(size: number): Promise<void> {
     const release = this.#release
+    // The StatefulSet is read again, because a drain may have taken hours since the plan was made.
+    const servers = await release.namespace.get<StatefulSet>('statefulsets', this.#servers.metadata.name)
+    const spec = await podWithRecord(release, servers!.spec.template.spec)
     const password = this.#record?.password ?? randomBytes(24).toString('hex')
     await this.#save({ password, members: this.#members.linesFor(size), isActive: false })
-    const secretKeyRef = { name: release.nameOf('ensemble'), key: 'record', optional: true }
-    const { env = [] } = this.#container
-    const hasVariable = env.some(({ name }) => name === ensembleVariable)
-    const container = {
-      ...this.#container,
-      image: release.desired.image,
-      env: hasVariable ? env : [...env, { name: ensembleVariable, valueFrom: { secretKeyRef } }],
-    }
     const fingerprint = createHash('sha256').update(password).digest('hex').slice(0, 16)
-    const template = {
-      metadata: { annotations: { 'vivarium/ensemble-record': fingerprint } },
-      spec: { containers: [container, ...this.#servers.spec.template.spec.containers.slice(1)] },
-    }
+    const template = { metadata: { annotations: { 'vivarium/ensemble-record': fingerprint } }, spec }
     this.#context.report('Restarting the ZooKeeper servers once, so that their number can change.')
     await this.#patchServers({ replicas: size, template })
     await release.untilUpdated('zookeeper', size)
@@ -208,4 +198,31 @@ export class EnsembleResize {
     await annotate({ 'vivarium/release': null })
     await annotate({ 'vivarium/release': `${desired.name}/${desired.chart}`, [sizeAnnotation]: size })
   }
+}
+
+/**
+ * Returns the changes that make the servers' pod read the record. Servers of an earlier release need a newer
+ * image for that. They get the image of this Job, which has proved that it can be pulled and run.
+ */
+export async function podWithRecord(release: Release, pod: PodSpec): Promise<PodSpec> {
+  const server = containerOf(pod, 'zookeeper')
+  const { env = [] } = server
+  const hasVariable = env.some(({ name }) => name === ensembleVariable)
+  const job = await release.ownPod()
+  const jobImage = containerOf(job, 'resize').image
+  // Only an image that understands the record stores the size.
+  const areServersRecent = hasVariable && (await release.state()).ensembleSize !== undefined
+  // A tool may have replaced the servers' image but not the Job's, as Helm 3 hides hooks from post-renderers.
+  const image = areServersRecent && jobImage === release.desired.image ? server.image : jobImage
+  const secretKeyRef = { name: release.nameOf('ensemble'), key: 'record', optional: true }
+  const changed = {
+    ...server,
+    image,
+    env: hasVariable ? env : [...env, { name: ensembleVariable, valueFrom: { secretKeyRef } }],
+  }
+  const containers = pod.containers.map(container => (container === server ? changed : container))
+  const present = pod.imagePullSecrets ?? []
+  const missing = (job.imagePullSecrets ?? []).filter(({ name }) => !present.some(own => own.name === name))
+  const needsSecrets = image !== server.image && missing.length > 0
+  return { containers, ...(needsSecrets && { imagePullSecrets: [...present, ...missing] }) }
 }
