@@ -349,7 +349,10 @@ export class KafkaBroker implements Broker {
     this.shareStates.start()
     this.transactions.start()
     await this.features.start()
-    await refuseOldBrokers(this)
+    await refuseOldBrokers(this).catch(async error => {
+      await this.replicas.losses.forgetFirstStart()
+      throw error
+    })
     await this.rebalancer.start()
     const ports = await this.#listeners.start()
     const { losses, disks } = this.replicas

@@ -7,6 +7,7 @@ import {
   apiByKey,
   apiVersions,
   decodeRequest,
+  describeConfigs,
   encodeResponse,
   fetch,
   leaderAndIsr,
@@ -30,6 +31,8 @@ export class OldApacheBroker implements Disposable {
   /** The names and versions of the requests, such as `Fetch v12`. */
   readonly requests = new Set<string>()
   release: Release
+  /** The settings that DescribeConfigs reveals. */
+  settings: Record<string, string> = {}
   readonly #sockets = new Set<Socket>()
   readonly #server = createServer(socket => this.#serve(socket))
 
@@ -62,7 +65,9 @@ export class OldApacheBroker implements Disposable {
     // A fetch waits for records, and there are none.
     if (api.key === fetch.key) return
     const apiKeys = apis.map(({ key }, at) => ({ apiKey: key, maxVersion: releases[this.release][at] }))
-    const body = api.key === apiVersions.key ? { apiKeys } : {}
+    const configs = Object.entries(this.settings).map(([name, value]) => ({ name, value }))
+    const bodies = { [apiVersions.key]: { apiKeys }, [describeConfigs.key]: { results: [{ configs }] } }
+    const body = bodies[api.key] ?? {}
     socket.write(Buffer.concat(encodeResponse(api, version, correlationId, body)))
   }
 

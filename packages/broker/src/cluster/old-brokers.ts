@@ -4,6 +4,7 @@ import { onlyIfBug } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import { isApaches, type Peer } from '../metadata/cluster-features.ts'
 import { oldestRelease, ProtocolVersion } from '../metadata/protocol-version.ts'
+import { findOldFormat } from './old-formats.ts'
 
 const requestOptions = { timeoutMs: 5_000 }
 
@@ -11,7 +12,8 @@ const requestOptions = { timeoutMs: 5_000 }
  * Checks the real versions of Apache's live brokers before this broker joins them. Their registrations cannot
  * tell, because a registration follows `inter.broker.protocol.version`. Rejects if a broker is older than Kafka
  * 2.8, which would stop working once this broker leads or controls. A broker that does not respond is no
- * obstacle, because its registration may have outlived it.
+ * obstacle, because its registration may have outlived it. A first start is also refused if Apache's brokers
+ * store a message format from before Kafka 0.11.
  */
 export async function refuseOldBrokers(broker: Broker): Promise<void> {
   const { settings, features } = broker
@@ -41,6 +43,13 @@ export async function refuseOldBrokers(broker: Broker): Promise<void> {
       problem: `holds a cluster in which a Kafka older than ${oldestRelease} runs on ${named(tooOld)}`,
       fix: `first upgrade all of Apache's brokers to Kafka ${oldestRelease} or later; see docs/guides/coming-from-apache.md`,
     })
+  const oldFormat = await findOldFormat(broker, peers)
+  if (oldFormat !== null) {
+    const error = new ConfigError(oldFormat)
+    // A broker that has run here before may hold the only replica that is in sync.
+    if (broker.replicas.losses.isFirstStartOn(settings.logDirs)) throw error
+    log.warn(error.message)
+  }
   if (belowSetting.length > 0)
     log.warn(
       `inter.broker.protocol.version is ${setting.text}, but an older Kafka runs on ${named(belowSetting)}. ` +

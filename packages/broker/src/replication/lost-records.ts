@@ -43,6 +43,8 @@ export class LostRecords {
    * @internal
    */
   readonly untorn = new Set<string>()
+  /** The log directories that got their first boot id during this start. */
+  readonly #unmarked = new Set<string>()
   /** Called when a controller knows of the losses. */
   onNoted: () => void = () => {}
 
@@ -53,6 +55,22 @@ export class LostRecords {
 
   get exist(): boolean {
     return this.#folders.size > 0
+  }
+
+  /**
+   * Whether it is certain that no Vivarium broker has run on these directories. Only Linux can tell.
+   * @internal
+   */
+  isFirstStartOn(folders: readonly string[]): boolean {
+    return folders.every(folder => this.#unmarked.has(folder))
+  }
+
+  /**
+   * Makes the next start count as the first again. Call this if the broker refuses to join the cluster.
+   * @internal
+   */
+  async forgetFirstStart(): Promise<void> {
+    for (const folder of this.#unmarked) await this.#disk.remove(join(folder, ownBootId))
   }
 
   /** Call this before the logs are opened. */
@@ -73,7 +91,9 @@ export class LostRecords {
     const disk = reserve?.disk ?? this.#disk
     const exists = async (name: string) => (await disk.stat(join(folder, name))) !== null
     const bootId = await textOf(disk, systemBootId)
-    const isSameBoot = bootId !== null && bootId === (await textOf(disk, join(folder, ownBootId)))
+    const lastBootId = bootId === null ? null : await textOf(disk, join(folder, ownBootId))
+    const isSameBoot = bootId !== null && bootId === lastBootId
+    if (bootId !== null && lastBootId === null) this.#unmarked.add(folder)
     const isNew = !(await exists('meta.properties'))
     const isTorn = !isNew && !isSameBoot && !isSynced && !(await exists(cleanShutdownFile))
     if (isTorn)

@@ -18,6 +18,7 @@ import { byTopicId } from './by-topic-id.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
 import { hasNewGaps, incompleteBatchOffset, plausibleBatches } from './fetched-batches.ts'
 import type { Partition } from './partition.ts'
+import { RefusedFetches } from './refused-fetches.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 import { truncationOffset } from './truncation.ts'
 
@@ -93,6 +94,7 @@ export class ReplicaFetcher {
   /** Wakes an idle fetcher. */
   #wake: (() => void) | null = null
   readonly #failures: FailureStreak
+  readonly #refusals: RefusedFetches
   /** Whether the session names topics by id. */
   #usesIds = true
   /** This broker's epoch in the last request. */
@@ -106,6 +108,7 @@ export class ReplicaFetcher {
     this.#options = options
     this.#log = options.log
     this.#failures = new FailureStreak(options.clock, options.log)
+    this.#refusals = new RefusedFetches(options.clock, options.log, this.#name)
   }
 
   add(partition: Partition): void {
@@ -294,6 +297,9 @@ export class ReplicaFetcher {
   #take(followed: FollowedPartition, fetched: Fetched): boolean {
     const { partition } = followed
     const { log } = partition
+    if (fetched.errorCode !== errorCode.NONE) this.#refusals.refused(followed, errorName(fetched.errorCode))
+    else if (fetched.divergingEpoch.epoch >= 0) this.#refusals.refused(followed, 'the logs diverge')
+    else this.#refusals.accepted(followed)
     switch (fetched.errorCode) {
       case errorCode.NONE:
         break
@@ -436,7 +442,8 @@ export class ReplicaFetcher {
     const { partition } = followed
     this.#plan.suspend(followed)
     const done = task().then(
-      () => this.#resume(followed),
+      // A truncation that changes nothing would otherwise be repeated without any backoff.
+      () => (this.#refusals.isStuck(followed) ? this.#delay(followed, null) : this.#resume(followed)),
       error => this.#delay(followed, error),
     )
     this.#cuts.set(partition, done)

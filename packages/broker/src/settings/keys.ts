@@ -215,7 +215,7 @@ export const brokerKeys = {
   ...moot('log.flush.interval.ms works without it', {
     'log.flush.scheduler.interval.ms': long(longest, 'How often to check for partitions that must be flushed to disk.'),
   }),
-  ...moot('Kafka 3 ignores it, too', {
+  ...moot('records are always stored in the newest format, as in Apache Kafka with inter.broker.protocol.version 3.0 or later', {
     'log.message.format.version': checked(string('3.0-IV1', 'Ignored: records are always stored in the newest format.'), versionProblem),
   }),
   ...withoutEffect('LZ4 always uses the same level', {
