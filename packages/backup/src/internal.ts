@@ -2,6 +2,7 @@
 
 export { BackupError } from './backup-error.ts'
 export { type Connections, repositoryAccess } from './connections.ts'
+export { describeShortfall } from './mirror/durability.ts'
 export {
   type MirrorStatus,
   mirrorStatus,
@@ -11,7 +12,13 @@ export {
   waitForCopy,
 } from './mirror/operations.ts'
 export { previewMirror } from './mirror/preview.ts'
-export { checkPromotion, type Promotion, promote, promoteWithoutSource } from './mirror/promotion.ts'
+export {
+  checkPromotion,
+  type Promotion,
+  previewPromotion,
+  promote,
+  promoteWithoutSource,
+} from './mirror/promotion.ts'
 export { runMirror } from './mirror/run-mirror.ts'
 export { defaultMirrorSettings, type MirrorSettings, purgedTopics, type Sites } from './mirror/settings.ts'
 export { overrideProblem } from './mirror/source-configs.ts'

@@ -2,6 +2,7 @@ import type { MirrorProgress } from '@vivarium/broker/internal'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { copyAcls, copyQuotas } from './access.ts'
 import { copyGroups } from './groups.ts'
+import { findUntracked } from './hanging.ts'
 import type { Lease } from './lease.ts'
 import type { MirroredPartition } from './mirrored-partition.ts'
 import { MirroredTopics } from './mirrored-topics.ts'
@@ -12,6 +13,7 @@ import { UnreplicatedRecords } from './unreplicated.ts'
 export const schedulingMs = 100
 /** These limits keep the mirror record below the protocol's limit of 32 KB for a string. */
 const maxReportedTopics = 20
+const maxReportedTransactions = 5
 const maxReasonLength = 300
 
 /** The work of a mirror while it holds the lease. A new holder starts from the target's state alone. */
@@ -26,8 +28,9 @@ export class ActiveMirror {
   readonly #startedMs: number
   /** The time at which each partition without a checkpoint was first reported. */
   readonly #waitingSinceMs = new WeakMap<MirroredPartition, number>()
-  /** The time at which the source's topics and its unreplicated records were last examined. */
+  /** The time at which the source's topics, its unreplicated records and its transactions were last examined. */
   #comparedMs: number | null = null
+  #hanging: readonly string[] = []
   #groupsInUse = new Set<string>()
   #aclWarnings = new Set<string>()
 
@@ -53,6 +56,7 @@ export class ActiveMirror {
       await this.#topics.reconcile()
       const sinceMs = this.#comparedMs ?? this.#inherited?.caughtUpMs ?? this.#startedMs
       await this.#unreplicated.look(this.#sites.source, this.#topics.partitions, sinceMs)
+      await this.#findHanging()
       this.#comparedMs = this.#topics.comparedMs
     })
     this.#repeat('quotas', intervalMs, () => copyQuotas(this.#sites, lease))
@@ -94,6 +98,20 @@ export class ActiveMirror {
     if (first === undefined) return
     const others = troubled.length > 1 ? ` and ${troubled.length - 1} more` : ''
     throw new MirrorError(`${partitionName(first)}${others}: ${first.trouble}`)
+  }
+
+  async #findHanging(): Promise<void> {
+    const { source } = this.#sites
+    const open = this.#topics.partitions.filter(
+      one =>
+        one.hasOpenTransaction &&
+        one.copy.stopReason === null &&
+        source.known(one.topic)?.partitions[one.partition],
+    )
+    const untracked = await findUntracked(source, open)
+    const hanging = untracked.filter(({ isHanging }) => isHanging).map(({ text }) => text)
+    for (const text of new Set(hanging).difference(new Set(this.#hanging))) this.#sites.log.warn(text)
+    this.#hanging = hanging
   }
 
   async #copyAcls(): Promise<void> {
@@ -151,6 +169,7 @@ export class ActiveMirror {
         .slice(0, maxReportedTopics)
         .map(([topic, reason]) => ({ topic, reason: reason.slice(0, maxReasonLength) })),
       unmatched: this.#topics.unmatched.slice(0, maxReportedTopics),
+      hanging: this.#hanging.slice(0, maxReportedTransactions),
       failing,
     }
   }

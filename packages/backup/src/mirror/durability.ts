@@ -45,6 +45,24 @@ export function hasChosenReplicas(
 }
 
 /**
+ * The mirror applies --replication-factor only to the topics that it creates. It cannot tell whether an existing
+ * topic got its replicas from an operator or from automatic creation, so it reports the difference.
+ */
+export function shortfallOf(
+  { replicas }: Placement,
+  { replicationFactor: wanted }: MirrorSettings,
+): Mark['shortfall'] {
+  return wanted !== null && replicas < wanted ? { replicas, wanted } : undefined
+}
+
+export function describeShortfall(
+  topic: string,
+  { replicas, wanted }: NonNullable<Mark['shortfall']>,
+): string {
+  return `${counted(replicas, 'replica')} despite --replication-factor ${wanted}, which applies only when the mirror creates a topic. Fix: run vivarium topics alter ${topic} --replication-factor ${wanted} at the target`
+}
+
+/**
  * Returns the configuration of the copy. It adds the source's defaults where they are safer than those of the
  * target, and never has a minimum ISR that the replicas cannot meet.
  */

@@ -110,6 +110,8 @@ export class MirroredPartition {
   /** Whether a task is working on the partition. */
   isBusy = false
   readonly source = { leader: -1, leaderEpoch: -1, startOffset: 0, endOffset: 0 }
+  /** Whether the source's last response showed an open transaction. */
+  hasOpenTransaction = false
   readonly target = { leader: -1, leaderEpoch: -1, startOffset: 0, endOffset: 0, token: 0 }
   /** The source's leader epoch of the target's last batch; −1 if there is none. */
   sourceEpoch = -1

@@ -5,7 +5,14 @@ import { ZERO_UUID } from '@vivarium/kafka-protocol'
 import { counted, getOrInsert } from '@vivarium/platform/internal/base'
 import { matches } from '../name-patterns.ts'
 import { Checkpoints } from './checkpoints.ts'
-import { configsFor, factorOf, type Placement, weaknessesOf } from './durability.ts'
+import {
+  configsFor,
+  describeShortfall,
+  factorOf,
+  type Placement,
+  shortfallOf,
+  weaknessesOf,
+} from './durability.ts'
 import type { Lease, TopicChange } from './lease.ts'
 import { MirroredPartition, type TopicCopy } from './mirrored-partition.ts'
 import { MirrorError, messageOf, type Sites } from './settings.ts'
@@ -196,7 +203,12 @@ export class MirroredTopics {
       this.#sites.log.warn(`Topic ${name} is less safe than its source: ${weaknesses.join(', ')}`)
     const given = Math.min(placement.replicas, original.replicas)
     const replicas = mark.replicas === 'chosen' ? mark.replicas : Math.max(mark.replicas ?? 0, given)
-    return { name, partitions: partitions.length, configs, mark: { ...mark, replicas, weaknesses } }
+    const { shortfall: reported, ...rest } = mark
+    const shortfall = shortfallOf(placement, settings)
+    if (shortfall && !reported)
+      this.#sites.log.warn(`Topic ${name} has ${describeShortfall(name, shortfall)}`)
+    const newMark: Mark = { ...rest, replicas, weaknesses, ...(shortfall && { shortfall }) }
+    return { name, partitions: partitions.length, configs, mark: newMark }
   }
 
   /** A topic that cannot get its replicas keeps being copied, and its mark shows what it lacks. */

@@ -6,7 +6,12 @@ import { inParallel, smallTransfers } from '../parallel.ts'
 import { Checkpoints } from './checkpoints.ts'
 import { harmfulRetentionOf } from './kept-records.ts'
 import type { Lease, TopicChange } from './lease.ts'
-import { type LessSafeTopic, lessSafeAmong } from './operations.ts'
+import {
+  fewerReplicasAmong,
+  type LessSafeTopic,
+  lessSafeAmong,
+  type TopicWithFewerReplicas,
+} from './operations.ts'
 import { informBrokers, partitionsIn, type SealedPartition, sealLogs } from './target-logs.ts'
 import {
   type MarkedTopic,
@@ -25,6 +30,7 @@ export interface Opening {
   /** The retention settings that were turned off, because they would delete what --keep-for has saved. */
   readonly suspended: readonly { topic: string; configs: Readonly<Record<string, string>> }[]
   readonly lessSafe: readonly LessSafeTopic[]
+  readonly fewerReplicas: readonly TopicWithFewerReplicas[]
   /** The mirror's last report. */
   readonly progress: MirrorProgress | null
 }
@@ -65,6 +71,7 @@ export async function open(target: Cluster, lease: Lease, names: readonly string
     closed: Array.from(reasons, ([topic, reason]) => ({ topic, reason })),
     suspended: stillSuspended(await readTarget(target, { includeTopics: true }), lease, names),
     lessSafe: lessSafeAmong(opened),
+    fewerReplicas: fewerReplicasAmong(opened),
     progress,
   }
 }

@@ -18,6 +18,13 @@ export interface LessSafeTopic {
   readonly weaknesses: readonly string[]
 }
 
+/** A copy that has fewer replicas than --replication-factor asks for. */
+export interface TopicWithFewerReplicas {
+  readonly topic: string
+  readonly replicas: number
+  readonly wanted: number
+}
+
 export interface MirrorStatus {
   readonly state: 'none' | 'running' | 'silent' | 'promoted'
   readonly sourceClusterId: string | null
@@ -27,6 +34,7 @@ export interface MirrorStatus {
   readonly progress: MirrorProgress | null
   readonly topics: readonly { name: string; state: Mark['state']; reason: string | null }[]
   readonly lessSafe: readonly LessSafeTopic[]
+  readonly fewerReplicas?: readonly TopicWithFewerReplicas[]
 }
 
 const pollMs = 500
@@ -51,6 +59,7 @@ export async function mirrorStatus(target: Cluster): Promise<MirrorStatus> {
     progress,
     topics: [...topics.values()],
     lessSafe: lessSafeAmong(mirroredAmong(state)),
+    fewerReplicas: fewerReplicasAmong(mirroredAmong(state)),
   }
 }
 
@@ -58,6 +67,10 @@ export function lessSafeAmong(topics: readonly MarkedTopic[]): LessSafeTopic[] {
   return topics.flatMap(({ name: topic, mark: { weaknesses = [] } }) =>
     weaknesses.length === 0 ? [] : { topic, weaknesses },
   )
+}
+
+export function fewerReplicasAmong(topics: readonly MarkedTopic[]): TopicWithFewerReplicas[] {
+  return topics.flatMap(({ name: topic, mark: { shortfall } }) => (shortfall ? { topic, ...shortfall } : []))
 }
 
 /**
@@ -77,15 +90,17 @@ export async function waitForCopy(
     const report = state === 'running' ? progress : null
     if (report !== null) beganMs ??= report.caughtUpMs + report.lagMs + silentMs
     const isComplete = report !== null && isWholeAt(beganMs!, report)
-    const isHopeless = state === 'promoted' || topics.some(topic => topic.state === 'stopped')
+    const hasHanging = report?.hanging?.length && report.comparedMs! > beganMs!
+    const isHopeless = state === 'promoted' || hasHanging || topics.some(topic => topic.state === 'stopped')
     if (isComplete || isHopeless || target.clock.monotonicMs() >= deadlineMs) return { ...status, isComplete }
     await target.pause(pollMs)
   }
 }
 
 function isWholeAt(timeMs: number, report: MirrorProgress): boolean {
-  const { partitions, caughtUpMs, comparedMs = caughtUpMs, failing, unmatched = [] } = report
-  const gaps = report.unfinishedPartitions + report.stoppedCount + failing.length + unmatched.length
+  const { partitions, caughtUpMs, comparedMs = caughtUpMs, failing, unmatched = [], hanging = [] } = report
+  const gaps =
+    report.unfinishedPartitions + report.stoppedCount + failing.length + unmatched.length + hanging.length
   return partitions > 0 && gaps === 0 && Math.min(caughtUpMs, comparedMs) > timeMs
 }
 

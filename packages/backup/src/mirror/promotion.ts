@@ -21,6 +21,7 @@ import { copyAcls, copyQuotas } from './access.ts'
 import { schedulingMs } from './active-mirror.ts'
 import { factorOf, weaknessesOf } from './durability.ts'
 import { copyGroups, findGroupsOnlyAtTarget, offsetsOfGroup, selectedGroups } from './groups.ts'
+import { findUntracked } from './hanging.ts'
 import {
   groupsReading,
   type InterruptedGroup,
@@ -30,13 +31,13 @@ import {
 import { Lease } from './lease.ts'
 import { MirroredTopics } from './mirrored-topics.ts'
 import { type Opening, open } from './opening.ts'
-import { readForTopics } from './operations.ts'
+import { fewerReplicasAmong, lessSafeAmong, readForTopics } from './operations.ts'
 import { RecordCopier } from './record-copier.ts'
 import { defaultMirrorSettings, MirrorError, type MirrorSettings, messageOf, type Sites } from './settings.ts'
 import { readSourceConfigs } from './source-configs.ts'
 import { informBrokers, partitionsIn } from './target-logs.ts'
 import { TargetReplicas } from './target-replicas.ts'
-import { checkSource, type MarkedTopic, mirroredAmong } from './target-state.ts'
+import { checkSource, type MarkedTopic, mirroredAmong, promotedNote } from './target-state.ts'
 import { belongsToMonitor, matchesNothing, planTopics, unmatchedAmong } from './topic-plan.ts'
 
 export interface Promotion extends Opening {
@@ -107,6 +108,13 @@ export async function checkPromotion(sites: Sites, names: readonly string[]): Pr
   return ends
 }
 
+/** Runs the checks of a promotion, and returns what it would report. Changes nothing. */
+export async function previewPromotion(sites: Sites, names: readonly string[]) {
+  const { size: partitions } = await checkPromotion(sites, names)
+  const { topics, leftOut } = await topicsToVerify(sites, names)
+  return { partitions, leftOut, lessSafe: lessSafeAmong(topics), fewerReplicas: fewerReplicasAmong(topics) }
+}
+
 async function topicsToVerify({ source, target }: Sites, names: readonly string[]) {
   const state = await readForTopics(target, names)
   await checkSource(source, target, state)
@@ -133,6 +141,13 @@ async function topicsToVerify({ source, target }: Sites, names: readonly string[
   if (names.length === 0)
     for (const topic of unmatchedAmong(plans, state.notes, settings))
       leftOut.push({ topic, reason: matchesNothing })
+  const hasPromoted =
+    state.record.isPromoted || state.notes.keys().some(note => note.startsWith(promotedNote('')))
+  if (marks.size === 0 && !hasPromoted)
+    refuse([
+      'The mirror copies no topic. Fix: correct its --topic and --exclude-topic, or let its user describe the source’s topics. To give it up, run vivarium mirror reset',
+      ...leftOut.map(({ topic, reason }) => `Topic ${topic} is not copied: ${reason}`),
+    ])
   return { topics, leftOut, settings }
 }
 
@@ -174,6 +189,8 @@ async function checkUnchanged(sites: Sites, names: readonly string[], before: En
     endsOf(source, partitions, 'stable'),
     endsOf(target, partitions, 'replicated'),
   ])
+  const held = partitions.filter(one => stable.get(partitionName(one))! < replicated.get(partitionName(one))!)
+  const untracked = new Map((await findUntracked(source, held)).map(one => [partitionName(one), one.text]))
   for (const [name, end] of ends) {
     if (end !== before.get(name))
       obstacles.push(`${name} is still being written at the source. Fix: stop its producers`)
@@ -182,7 +199,10 @@ async function checkUnchanged(sites: Sites, names: readonly string[], before: En
         `${name} has records from offset ${replicated.get(name)} on that the source has not replicated, and hides from the mirror. Fix: start the source’s missing brokers, or lower its min.insync.replicas`,
       )
     else if (stable.get(name)! < end)
-      obstacles.push(`${name} has an open transaction at the source. Fix: wait until it ends or times out`)
+      obstacles.push(
+        untracked.get(name) ??
+          `${name} has an open transaction at the source. Fix: wait until it ends or times out`,
+      )
     else if (copied.get(name) !== end)
       obstacles.push(
         `${name} ends at offset ${end}, but its copy at ${copied.get(name)}. Fix: let the mirror catch up`,

@@ -277,6 +277,7 @@ function chunkOf(partition: MirroredPartition, part: FetchedPart): Chunk {
   const last = batches.at(-1)
   partition.source.startOffset = part.logStartOffset
   partition.source.endOffset = Math.max(part.highWatermark, last?.endOffset ?? 0)
+  partition.hasOpenTransaction = part.lastStableOffset >= 0 && part.lastStableOffset < part.highWatermark
   // A full response can end inside the first batch of a partition. The next fetch gets that batch.
   if (defect === null || defect === incompleteBatch)
     return { bytes: retireProducers(bytes.subarray(0, last?.endPosition ?? 0)), batches }

@@ -30,6 +30,8 @@ export interface Mark {
   readonly replicas?: number | 'chosen'
   /** The ways in which the copy is less safe than its source. They are stored in case the source is lost. */
   readonly weaknesses?: readonly string[]
+  /** Set while the topic has fewer replicas than --replication-factor asks for. */
+  readonly shortfall?: { readonly replicas: number; readonly wanted: number }
   /** The retention settings that the promotion has turned off, with their values. */
   readonly suspended?: Readonly<Record<string, string>>
 }

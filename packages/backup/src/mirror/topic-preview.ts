@@ -2,9 +2,20 @@ import { topicConfigProblem } from '@vivarium/broker/internal'
 import { topicKeys } from '@vivarium/broker/metadata'
 import { Admin } from '@vivarium/kafka-client'
 import { ZERO_UUID } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { counted } from '@vivarium/platform/internal/base'
 import { matches } from '../name-patterns.ts'
-import { configsFor, factorOf, minIsrKey, type Placement, uncleanKey, weaknessesOf } from './durability.ts'
+import {
+  configsFor,
+  describeShortfall,
+  factorOf,
+  minIsrKey,
+  type Placement,
+  shortfallOf,
+  uncleanKey,
+  weaknessesOf,
+} from './durability.ts'
+import { findUntracked } from './hanging.ts'
 import { rehearseCreation, rehearseReading } from './rehearsal.ts'
 import { type MirrorSettings, messageOf, purgedTopics, type Sites } from './settings.ts'
 import { readSourceConfigs, refusalByTarget, type SourceConfig } from './source-configs.ts'
@@ -81,13 +92,28 @@ export async function previewTopics(
       present.map(({ plan }) => plan.name),
     ),
   ])
+  const readable = copies.filter(({ plan }) => !unreadable.has(plan.name))
+  const untracked = await findUntracked(
+    source,
+    readable.flatMap(({ plan }) =>
+      plan.source.partitions.map((_, partition) => ({ topic: plan.name, partition })),
+    ),
+  )
+  const untrackedOf = Map.groupBy(untracked, ({ topic }) => topic)
   for (const copy of copies) {
     const { name } = copy.plan
     const problem = topicConfigProblem(copy.configs)
     const outcome = unreadable.get(name) ?? (problem && refusalByTarget(problem)) ?? creations.get(name)
+    const transactions = untrackedOf.get(name) ?? []
+    const hanging = transactions.filter(({ isHanging }) => isHanging)
     if (typeof outcome === 'string') block(name, outcome)
+    else if (hanging.length > 0) block(name, hanging.map(({ text }) => text).join('; '))
     else {
       const remarks = [...remarksOn(copy, settings), ...differencesOf(copy, outcome ?? defaults.get(name))]
+      if (transactions.length > 0)
+        remarks.push(
+          `${partitionName(transactions[0]!)} has an open transaction, and the source does not reveal whether it hangs`,
+        )
       verdicts.set(name, { outcome: 'copied', detail: remarks.join('; ') })
     }
   }
@@ -131,6 +157,8 @@ function remarksOn({ plan, config, placement, configs }: PlannedCopy, settings: 
   const isAmong = (patterns: readonly string[]) => patterns.some(pattern => matches(name, pattern))
   if (isAmong(purgedTopics) && !isAmong(settings.skipRemoved))
     remarks.push('stream applications purge it, so pass --skip-purged')
+  const shortfall = shortfallOf(placement, settings)
+  if (shortfall) remarks.push(describeShortfall(name, shortfall))
   return remarks
 }
 

@@ -82,6 +82,7 @@ export class TwoSites {
       const own = {
         ...brokers[0]!.settings,
         ...settingsFor(count),
+        ...settings,
         'zookeeper.connect': `${ensemble.connect}/${name}`,
       }
       const members = Array.from(

@@ -24,6 +24,8 @@ export interface MirrorProgress {
   readonly stopped: readonly { readonly topic: string; readonly reason: string }[]
   /** The first few values of --topic that select no topic. Mirrors before 0.4 do not report them. */
   readonly unmatched?: readonly string[]
+  /** Describes the first few hanging transactions at the source. Earlier mirrors do not report them. */
+  readonly hanging?: readonly string[]
   /** The tasks that have failed and are being retried, such as copying the offsets of groups. */
   readonly failing: readonly { readonly task: string; readonly reason: string }[]
 }

@@ -1,12 +1,12 @@
 import { hostname } from 'node:os'
 import { isDeepStrictEqual } from 'node:util'
 import {
-  checkPromotion,
   defaultMirrorSettings,
   type MirrorSettings,
   mirrorStatus,
   overrideProblem,
   previewMirror,
+  previewPromotion,
   promote,
   promoteWithoutSource,
   purgedTopics,
@@ -26,7 +26,7 @@ import type { Output } from '../../tool/output.ts'
 import { formatDuration } from '../../tool/quantities.ts'
 import { type Given, tool } from '../../tool/tool.ts'
 import { untilSignal } from '../../until-signal.ts'
-import { printPreview, printPromotion, printStatus } from './reports.ts'
+import { printPreview, printPromotion, printPromotionPreview, printStatus } from './reports.ts'
 
 const patterns = { argument: '<name>', isRepeatable: true } as const
 
@@ -241,14 +241,14 @@ async function runPromotion(options: Options, target: Cluster, io: CommandIo, ou
     if (!isDryRun(options))
       return printPromotion(await promoteWithoutSource(target, topics), { isExact: false, reachTarget }, out)
     await readForTopics(target, topics)
-    printStatus(await mirrorStatus(target), out)
-    return 0
+    const status = await mirrorStatus(target)
+    printStatus(status, out)
+    return Number(status.state !== 'promoted' && status.topics.length === 0)
   }
   await using sites = await sitesOf(options, target, io, out)
   out.notice('Checking that the source stands still …')
   if (!isDryRun(options))
     return printPromotion(await promote(sites, topics), { isExact: true, reachTarget }, out)
-  const { size } = await checkPromotion(sites, topics)
-  out.result({ partitions: size }, 'The source stands still, and the copy has reached its end.\n')
+  printPromotionPreview(await previewPromotion(sites, topics), out)
   return 0
 }

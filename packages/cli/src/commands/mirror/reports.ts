@@ -1,4 +1,10 @@
-import type { MirrorStatus, Promotion, previewMirror } from '@vivarium/backup/internal'
+import {
+  describeShortfall,
+  type MirrorStatus,
+  type Promotion,
+  type previewMirror,
+  type previewPromotion,
+} from '@vivarium/backup/internal'
 import { counted } from '@vivarium/platform/internal/base'
 import { quoted } from '../../installation.ts'
 import type { Output } from '../../tool/output.ts'
@@ -24,7 +30,7 @@ export function printPreview(items: Awaited<ReturnType<typeof previewMirror>>, o
 
 /** Prints the status of a mirror, and returns the exit code. */
 export function printStatus(status: MirrorStatus & { isComplete?: boolean }, out: Output): number {
-  const { state, sourceClusterId, holder, silentMs, progress, topics, lessSafe, isComplete } = status
+  const { state, sourceClusterId, holder, silentMs, progress, topics, isComplete } = status
   const verdicts = {
     none: 'This cluster has no mirror.',
     running: `The mirror of cluster ${sourceClusterId} is running, as ${holder}.`,
@@ -33,7 +39,7 @@ export function printStatus(status: MirrorStatus & { isComplete?: boolean }, out
   }
   const lines = [verdicts[state]]
   if (progress !== null) {
-    const { partitions, lagRecords, lagMs, failing, unmatched = [] } = progress
+    const { partitions, lagRecords, lagMs, failing, unmatched = [], hanging = [] } = progress
     if (partitions > 0)
       lines.push(
         `Lag at the last heartbeat: ${counted(lagRecords, 'record')} and ${(lagMs / 1000).toFixed(1)} s, in ${counted(partitions, 'partition')}.`,
@@ -42,6 +48,7 @@ export function printStatus(status: MirrorStatus & { isComplete?: boolean }, out
       ...completenessOf(progress),
       ...failing.map(({ task, reason }) => `Mirroring ${task} fails: ${reason}`),
       ...unmatched.map(pattern => `--topic ${pattern} matches no topic of the source.`),
+      ...hanging,
     )
   }
   const { copying = [], others = [] } = Object.groupBy(topics, topic =>
@@ -51,22 +58,35 @@ export function printStatus(status: MirrorStatus & { isComplete?: boolean }, out
     lines.push(`Topic ${topic.name} is ${topic.state}${topic.reason === null ? '' : `: ${topic.reason}`}`)
   if (others.length > 0) lines.push('See docs/guides/mirror.md#stopped-topics.')
   if (copying.length > 0) lines.push(`Mirrored topics: ${copying.map(({ name }) => name).join(', ')}`)
-  lines.push(...lessSafe.map(lessSafeText))
+  lines.push(...safetyRemarks(status))
   if (isComplete !== undefined && state === 'promoted')
     lines.push('It copies nothing more. Run vivarium mirror reset before you start a new one.')
   else if (isComplete !== undefined)
     lines.push(
       isComplete
         ? 'The copy has every record that the source had when the wait began.'
-        : 'The copy is not complete.',
+        : progress?.hanging?.length
+          ? 'The copy cannot be promoted yet.'
+          : 'The copy is not complete.',
     )
   out.result(status, textOf(lines))
-  const problems = others.length + (progress?.failing.length ?? 0) + (progress?.unmatched?.length ?? 0)
-  return Number(state === 'silent' || problems > 0 || isComplete === false)
+  const hasProblems = [others, progress?.failing, progress?.unmatched, progress?.hanging].some(
+    list => list?.length,
+  )
+  return Number(state === 'silent' || hasProblems || isComplete === false)
 }
 
-function lessSafeText({ topic, weaknesses }: MirrorStatus['lessSafe'][number]): string {
-  return `Topic ${topic} is less safe than its source, with ${weaknesses.join(' and ')}.`
+function safetyRemarks({
+  lessSafe,
+  fewerReplicas = [],
+}: Pick<MirrorStatus, 'lessSafe' | 'fewerReplicas'>): string[] {
+  return [
+    ...lessSafe.map(
+      ({ topic, weaknesses }) =>
+        `Topic ${topic} is less safe than its source, with ${weaknesses.join(' and ')}.`,
+    ),
+    ...fewerReplicas.map(one => `Topic ${one.topic} has ${describeShortfall(one.topic, one)}`),
+  ]
 }
 
 function completenessOf({
@@ -87,6 +107,18 @@ function completenessOf({
       `These figures leave out ${counted(stoppedCount, 'stopped topic')}, where any record may be missing.`,
     )
   return lines
+}
+
+export function printPromotionPreview(
+  preview: Awaited<ReturnType<typeof previewPromotion>>,
+  out: Output,
+): void {
+  const verdict = 'The source stands still, and the copy has reached its end.'
+  out.result(preview, textOf([verdict, ...safetyRemarks(preview), ...preview.leftOut.map(leftOutText)]))
+}
+
+function leftOutText({ topic, reason }: Promotion['leftOut'][number]): string {
+  return `Topic ${topic} was not copied: ${reason}`
 }
 
 /** Prints a promotion, and returns the exit code. `reachTarget` has the options that name the target. */
@@ -115,7 +147,7 @@ export function printPromotion(
     if (count > 0) lines.push(`Aborted ${counted(count, 'open transaction')} in ${topic}-${partition}.`)
   if (promotion.interrupted !== undefined && topics.size > 0)
     lines.push(...interruptedText(promotion.interrupted))
-  lines.push(...promotion.lessSafe.map(lessSafeText))
+  lines.push(...safetyRemarks(promotion))
   for (const { topic, configs } of promotion.suspended) {
     const entries = Object.entries(configs).map(entry => entry.join('='))
     const target = reachTarget.map(quoted).join(' ')
@@ -132,7 +164,7 @@ export function printPromotion(
     lines.push(
       `Group ${group} has offsets here that the source does not have. If you deleted them there, delete them here before the group starts.`,
     )
-  for (const { topic, reason } of leftOut) lines.push(`Topic ${topic} was not copied: ${reason}`)
+  lines.push(...leftOut.map(leftOutText))
   for (const { topic, reason } of closed)
     lines.push(
       `Topic ${topic} stays closed: ${reason}`,
