@@ -2,10 +2,14 @@
 // effect or the same refusal. Each front end gets a topic and a group of its own.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { mkdtempDisposable, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import { Dashboard } from '@vivarium/dashboard'
-import { OwnThrottle, removeAllRates } from '@vivarium/jobs/internal'
-import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { liftThrottle, OwnThrottle } from '@vivarium/jobs/internal'
+import { Admin, Cluster, KafkaError, Producer } from '@vivarium/kafka-client'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { startCluster, type TestCluster } from '@vivarium/testing'
@@ -257,7 +261,7 @@ describe('with a standing throttle and a running reassignment', () => {
     const own = new OwnThrottle(cluster)
     await own.set([{ topic: await newTopic([1]), partition: 0, from: [1], to: [1, 2] }], 2_000)
     assert.match((await own.remove()).join(), /broker-1 keeps the changed throttle, .* of 1000 bytes/)
-    await removeAllRates(cluster)
+    await liftThrottle(cluster)
     await setRates(1_000)
   })
 
@@ -324,15 +328,61 @@ test('--topic narrows the list of groups and their description, and an idle opti
   )
 })
 
+test('a restarted dashboard removes the lists of an earlier throttle, but not those that were set by hand', async () => {
+  const [ended, standing] = [await newTopic([1]), await newTopic([1], { [listKey]: '0:1' })]
+  const running = await moving()
+  const moves = [ended, running].map(topic => ({ topic, partition: 0, from: [1], to: [1, 2] }))
+  await new OwnThrottle(cluster).set(moves, 1_000)
+  await until(async () => (await stateOf(ended)).throttles.includes('0:2'))
+  assert.ok((await liftThrottle(cluster)).includes(standing))
+  await until(async () => (await stateOf(ended)).throttles.length === 0)
+  assert.deepEqual((await stateOf(standing)).throttles, ['0:1'])
+  assert.ok((await stateOf(running)).throttles.includes('*'))
+  await until(async () => (await admin.listPartitionReassignments()).length === 0)
+})
+
+/** Runs Apache's tool with a plan for the only partition of a topic. */
+async function reassign(topic: string, replicas: number[], ...args: string[]) {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'vivarium-plan-'))
+  const file = join(directory.path, 'plan.json')
+  await writeFile(file, JSON.stringify({ version: 1, partitions: [{ topic, partition: 0, replicas }] }))
+  return await type('kafka-reassign-partitions', `--reassignment-json-file ${file} ${args.join(' ')}`)
+}
+
+test('a reassignment that cannot start leaves the throttles as they were', async t => {
+  const topic = await newTopic([1], { [listKey]: '0:1' })
+  const before = await stateOf(topic)
+  t.mock.method(Admin.prototype, 'alterPartitionReassignments', () =>
+    Promise.reject(new KafkaError('refused')),
+  )
+  const { exitCode, stderr } = await reassign(topic, [2], '--execute', '--throttle', '1000')
+  assert.equal(exitCode, 1)
+  assert.doesNotMatch(stderr, /Warning/)
+  await until(async () => isDeepStrictEqual(await stateOf(topic), before))
+})
+
 describe('with a dead broker', () => {
   const offline: string[] = []
+  let degraded: string
   before(async () => {
+    degraded = await newTopic([1, 3])
     for (let count = 0; count < 4; count++) offline.push(await newTopic([3]))
     await servers.broker(3).stop()
     await until(async () =>
       (await admin.describeTopics(offline)).every(({ partitions }) => partitions[0]!.leader < 0),
     )
     await until(async () => (await admin.describeCluster()).brokers.length === 2)
+  })
+
+  test('a throttled reassignment replaces the replica of the dead broker', async () => {
+    const { exitCode, stderr } = await reassign(degraded, [1, 2], '--execute', '--throttle', '100000000')
+    assert.equal(exitCode, 0, stderr)
+    assert.match(stderr, /Broker 3 is down, and gets no throttle/)
+    await until(
+      async () => (await admin.describeTopics([degraded]))[0]!.partitions[0]!.replicas.join() === '1,2',
+    )
+    await reassign(degraded, [1, 2], '--verify')
+    await until(async () => (await stateOf(degraded)).throttles.length === 0)
   })
 
   runCases({

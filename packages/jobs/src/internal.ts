@@ -1,6 +1,6 @@
 // The jobs of the command line and the dashboard. They may change in any release.
 export { applyReset, planReset, type ResetTarget } from './offset-reset.ts'
-export { OwnThrottle, removeAllRates, removeLeftoverThrottle } from './own-throttle.ts'
+export { liftThrottle, moveOf, OwnThrottle, removeLeftoverThrottle } from './own-throttle.ts'
 export { startReassignment } from './reassignment.ts'
 export { Refusal } from './refusal.ts'
 export { lackOfSpace, planFactor, planReplication } from './replication.ts'

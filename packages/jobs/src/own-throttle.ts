@@ -15,6 +15,7 @@ import {
   type Cluster,
   type ConfigResource,
   KafkaError,
+  type OngoingReassignment,
   type TopicPartition,
 } from '@vivarium/kafka-client'
 import {
@@ -70,8 +71,7 @@ export class OwnThrottle {
       const own = this.#pairs.get(topic) ?? sides.map(() => new Set<string>())
       this.#pairs.set(topic, own)
       await this.#changeLists(topic, (listed, side) => {
-        const wanted = ofTopic.flatMap(move => sides[side]!(move).map(id => `${move.partition}:${id}`))
-        const added = listed.has('*') ? new Set<string>() : new Set(wanted).difference(listed)
+        const added = listed.has('*') ? new Set<string>() : pairsOf(ofTopic, side).difference(listed)
         for (const pair of added) own[side]!.add(pair)
         return listed.union(added)
       })
@@ -121,21 +121,14 @@ export class OwnThrottle {
     return warnings
   }
 
-  /** Does not wait until the brokers report the change, because partitions often leave a broker that is slow. */
   async #changeLists(
     topic: string,
     change: (listed: Set<string>, side: number) => Set<string>,
   ): Promise<void> {
     const entries = (await this.#admin.describeTopicConfigs([topic], throttledReplicasKeys)).get(topic)
     if (entries === undefined) return
-    const changes = throttledReplicasKeys.flatMap((key, side) => {
-      const listed = new Set(splitList(entries.find(({ name }) => name === key)?.value ?? null))
-      const next = change(listed, side)
-      return next.size === listed.size ? [] : [[key, [...next].join() || null] as const]
-    })
-    await this.#admin.alterConfigs({ type: 'topic', name: topic }, Object.fromEntries(changes), {
-      awaitsBrokers: false,
-    })
+    const lists = listsIn(entries)
+    await writeLists(this.#admin, topic, lists, lists.map(change))
   }
 }
 
@@ -168,7 +161,54 @@ export async function removeLeftoverThrottle(
   return 'removed'
 }
 
-/** Lifts the throttle at an operator's request, whoever has set it. Without rates, the topics' lists are idle. */
-export function removeAllRates(cluster: Cluster): Promise<void> {
-  return new ReplicationThrottles(new Admin(cluster)).clear([...cluster.brokers.keys()], [])
+/**
+ * Lifts the throttle at an operator's request, whoever has set it. Removes all rates, and the listed replicas
+ * that stem from a reassignment. Returns the topics that keep a list, which is idle without a rate.
+ */
+export async function liftThrottle(cluster: Cluster): Promise<string[]> {
+  const admin = new Admin(cluster)
+  const topics = await admin.listTopics({ listInternal: true })
+  await new ReplicationThrottles(admin).clear([...cluster.brokers.keys()], [])
+  const running = Map.groupBy(await admin.listPartitionReassignments(), ({ topic }) => topic)
+  const kept: string[] = []
+  for (const [topic, entries] of await admin.describeTopicConfigs(topics, throttledReplicasKeys)) {
+    const lists = listsIn(entries)
+    const [leaders, followers] = lists as [Set<string>, Set<string>]
+    if (leaders.size + followers.size === 0) continue
+    // Only a reassignment throttles some replicas as leaders and different replicas as followers.
+    const isOfReassignment =
+      lists.every(listed => listed.size > 0 && !listed.has('*')) && leaders.isDisjointFrom(followers)
+    const moves = (running.get(topic) ?? []).map(moveOf)
+    const rest = lists.map((listed, side) =>
+      isOfReassignment ? new Set<string>() : listed.difference(pairsOf(moves, side)),
+    )
+    await writeLists(admin, topic, lists, rest)
+    if (rest.some(listed => listed.size > 0)) kept.push(topic)
+  }
+  return kept
+}
+
+export function moveOf({ topic, partition, replicas, adding }: OngoingReassignment): Move {
+  return { topic, partition, from: replicas.filter(id => !adding.includes(id)), to: replicas }
+}
+
+function pairsOf(moves: readonly Move[], side: number): Set<string> {
+  return new Set(moves.flatMap(move => sides[side]!(move).map(id => `${move.partition}:${id}`)))
+}
+
+/** Returns the throttled replicas of a topic, for each side. */
+function listsIn(entries: readonly { name: string; value: string | null }[]): Set<string>[] {
+  return throttledReplicasKeys.map(
+    key => new Set(splitList(entries.find(({ name }) => name === key)?.value ?? null)),
+  )
+}
+
+/** Does not wait until the brokers report the change, because partitions often leave a broker that is slow. */
+function writeLists(admin: Admin, topic: string, before: Set<string>[], after: Set<string>[]): Promise<void> {
+  const changes = throttledReplicasKeys.flatMap((key, side) =>
+    after[side]!.size === before[side]!.size ? [] : [[key, [...after[side]!].join() || null] as const],
+  )
+  return admin.alterConfigs({ type: 'topic', name: topic }, Object.fromEntries(changes), {
+    awaitsBrokers: false,
+  })
 }

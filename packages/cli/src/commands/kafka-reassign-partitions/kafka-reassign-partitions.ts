@@ -13,8 +13,7 @@ import { type Given, ToolError, tool } from '../../tool/tool.ts'
 import { moveDirectories, revertingMoves, verifyDirectories } from './directories.ts'
 import { directoryMoves, formatPlan, type Placement, readPlan, readTopicsToMove } from './plan.ts'
 import { ongoingReassignments, placementsOf, submit } from './requests.ts'
-
-const directoryRate = ['replica.alter.log.dirs.io.max.bytes.per.second']
+import { directoryRate, PlanThrottles } from './throttles.ts'
 
 const spec = {
   name: 'kafka-reassign-partitions',
@@ -174,20 +173,24 @@ async function execute(cluster: Cluster, options: Options, out: Output): Promise
     out.text(
       'Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.\n',
     )
-  const throttles = new ReplicationThrottles(new Admin(cluster))
-  if (throttle >= 0) {
-    await throttles.set(moves, new Set(moves.flatMap(({ from, to }) => [...from, ...to])), throttle)
-    out.text(`The inter-broker throttle limit was set to ${throttle} B/s\n`)
+  const throttles = new PlanThrottles(cluster, moves, out)
+  try {
+    if (throttle >= 0) {
+      await throttles.limitReplication(throttle)
+      out.text(`The inter-broker throttle limit was set to ${throttle} B/s\n`)
+    }
+    if (directoryThrottle >= 0) {
+      await throttles.limitDirectoryMoves(
+        directories.map(({ broker }) => broker),
+        directoryThrottle,
+      )
+      out.text(`The replica-alter-dir throttle limit was set to ${directoryThrottle} B/s\n`)
+    }
+    await submit(cluster, plan)
+  } catch (error) {
+    await throttles.revert()
+    throw error
   }
-  if (directoryThrottle >= 0) {
-    await throttles.setRate(
-      new Set(directories.map(({ broker }) => broker)),
-      directoryThrottle,
-      directoryRate,
-    )
-    out.text(`The replica-alter-dir throttle limit was set to ${directoryThrottle} B/s\n`)
-  }
-  await submit(cluster, plan)
   const names = plan.map(partitionName).sort()
   out.result(
     { started: names, before: JSON.parse(before) },

@@ -1,17 +1,12 @@
 import {
+  liftThrottle,
+  moveOf,
   OwnThrottle,
   planReplication,
-  removeAllRates,
   startReassignment,
   surveyBrokers,
 } from '@vivarium/jobs/internal'
-import {
-  Admin,
-  type Cluster,
-  type OngoingReassignment,
-  type TopicInfo,
-  type TopicPartition,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, type TopicInfo, type TopicPartition } from '@vivarium/kafka-client'
 import { offsetsOf, ReplicationThrottles } from '@vivarium/kafka-client/internal'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { background, type Clock, type Log, Semaphore, silentLog, sleep } from '@vivarium/platform'
@@ -115,16 +110,15 @@ export class Moves {
     return this.#change(async () => {
       if (limit === null) {
         await this.#removeOwnThrottle()
-        return removeAllRates(this.#cluster)
+        for (const topic of await liftThrottle(this.#cluster))
+          this.#warnOnce(
+            `Topic ${topic} keeps its throttled replicas, which may have been set by hand. Fix: delete its replication.throttled configs if they are not needed`,
+          )
+        return
       }
       const moves = await this.#admin.listPartitionReassignments()
       if (moves.length === 0) throw new RequestError(409, 'no reassignment is in progress')
-      const before = ({ replicas, adding }: OngoingReassignment) =>
-        replicas.filter(id => !adding.includes(id))
-      await this.#ownThrottle.set(
-        moves.map(move => ({ ...move, from: before(move), to: move.replicas })),
-        limit,
-      )
+      await this.#ownThrottle.set(moves.map(moveOf), limit)
     })
   }
 
