@@ -286,6 +286,13 @@ test('doctor explains configurations and directories', async () => {
     await examine(join(folder, 'zoo.cfg')),
     /✘ .*localhost: resolves to \S+ on this machine, where the other servers cannot reach it\n {4}Fix: set quorumListenOnAllIPs=true/,
   )
+  assert.doesNotMatch(await examine(join(folder, 'zoo.cfg')), /not an address of this machine/)
+  writeFileSync(join(data, 'myid'), '2\n')
+  assert.match(
+    await examine(join(folder, 'zoo.cfg')),
+    /not an address of this machine\n {4}Fix: check that myid/,
+  )
+  writeFileSync(join(data, 'myid'), '1\n')
   const config = join(folder, 'server.properties')
   writeFileSync(
     config,

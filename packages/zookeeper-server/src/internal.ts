@@ -1,4 +1,6 @@
 // For the tools that read a server's files. Not part of the public API.
+
+export { foreignLineFix } from './port-error.ts'
 export { DataError } from './storage/data-error.ts'
 export { listFiles, type NamedFile } from './storage/file-names.ts'
 export { readSnapshot } from './storage/snapshot-reader.ts'

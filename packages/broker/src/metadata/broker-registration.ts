@@ -353,7 +353,7 @@ export class BrokerRegistration {
       value: id,
       where: settings.given.get('broker.id')?.where ?? settings.file,
       problem: `is taken: another broker with this id is running (${paths.broker(id)} exists in ZooKeeper)`,
-      fix: 'give this broker a unique id, or stop the other one',
+      fix: 'give this broker a unique id, or stop the other one. A cloned machine also needs empty log.dirs, because their meta.properties has the old id',
       isTransient: true,
     })
   }

@@ -210,12 +210,12 @@ function cannotListen(error: NodeJS.ErrnoException, listener: ListenerSettings, 
     EAI_AGAIN: unresolved,
     EADDRINUSE: [
       'is used by another program',
-      `stop that program, or change the port of listeners in ${file}`,
+      `check whether this broker is already running; otherwise stop that program, or change the port of listeners in ${file}`,
     ],
     EACCES: ['is a port that this user may not open', `choose a port above 1023 for listeners in ${file}`],
     EADDRNOTAVAIL: [
       'names an address that this machine does not have',
-      `change the address of listeners in ${file}`,
+      `in ${file}, name an address of this machine in listeners, or leave the host out; a public address belongs in advertised.listeners`,
     ],
   }
   const known = problems[error.code ?? '']

@@ -39,7 +39,7 @@ export async function checkOwner(
     throw new LogDirectoryError(
       path,
       `it belongs to broker ${owner.brokerId}, and this is broker ${brokerId}`,
-      'give this broker its own log.dirs, or correct its broker.id',
+      `give this broker its own log.dirs, or correct its broker.id. If this machine is a clone of broker ${owner.brokerId}, keep the new id and use empty log.dirs`,
     )
   }
   if (owner.clusterId !== null && owner.clusterId !== clusterId) {

@@ -177,7 +177,7 @@ export class Clients implements ConnectionHost {
         this.#world.network.listen(client, accept, { tls }),
       )
     } catch (error) {
-      throw cannotBind(error as NodeJS.ErrnoException, client, client.key, this.#settings.file)
+      throw cannotBind(error as NodeJS.ErrnoException, client, client.key, this.#settings)
     }
   }
 
@@ -190,7 +190,7 @@ export class Clients implements ConnectionHost {
         network.listen(client, connection => this.#accept(connection), { tls }),
       )
     } catch (error) {
-      throw cannotBind(error as NodeJS.ErrnoException, client, client.key, this.#settings.file)
+      throw cannotBind(error as NodeJS.ErrnoException, client, client.key, this.#settings)
     }
   }
 

@@ -380,7 +380,7 @@ export class QuorumPeer implements Voter {
 
   #cannotBind(error: unknown): Error {
     if (!(error instanceof CannotListen)) return error as Error
-    return cannotBind(error.cause, error.address, error.key, this.#settings.file)
+    return cannotBind(error.cause, error.address, error.key, this.#settings, true)
   }
 
   // ---- leading and following ------------------------------------------------------------------------------

@@ -112,7 +112,7 @@ async function needsOfServer(path: string): Promise<Needs> {
   const { properties } = readJvmFlags(process.env, jvmVariables.zooKeeperServer)
   const settings = await readSettings(nodeDisk, path, { properties, notes: [] })
   const { warnings, values, dataDir, dataLogDir, client, secureClient, quorum } = settings
-  const findings = await examineMembers(path, values.quorumListenOnAllIPs ? null : quorum)
+  const findings = await examineMembers(path, dataDir, values.quorumListenOnAllIPs ? null : quorum)
   findings.push(...(await examineKerberos(path, settings)))
   if (quorum !== null) findings.push(ok(path, `this is server ${quorum.sid} of an ensemble`))
   return {
@@ -150,7 +150,13 @@ async function examinePort({ host, port, key }: Needs['listens'][number]): Promi
       fix: `no action needed if this server is already running; otherwise find the program with \`${commandToFindListener(port)}\`, or change ${key}`,
     }
   if (error.code === 'EADDRNOTAVAIL')
-    return problem(subject, `${host} is not an address of this machine`, `correct ${key}`)
+    return problem(
+      subject,
+      `${host} is not an address of this machine`,
+      key.startsWith('server.')
+        ? `check that myid holds this machine’s own id; if it does, correct ${key}`
+        : `correct ${key}`,
+    )
   if (error.code === 'EACCES')
     return problem(subject, 'may only be used by root', `choose a port above 1023 in ${key}`)
   return problem(subject, error.message, `correct ${key}`)
@@ -161,9 +167,14 @@ async function examinePort({ host, port, key }: Needs['listens'][number]): Promi
  * own server.N line, `own` holds the server's id. `own` is null if the server is standalone or if
  * quorumListenOnAllIPs is set.
  */
-async function examineMembers(path: string, own: { sid: bigint } | null): Promise<Finding[]> {
+async function examineMembers(
+  path: string,
+  dataDir: string,
+  own: { sid: bigint } | null,
+): Promise<Finding[]> {
   const hosts = new Map<string, string>()
-  for (const [key, { value }] of parseProperties(await readFile(path), path)) {
+  const properties = parseProperties(await readFile(path), path)
+  for (const [key, { value }] of properties) {
     const [host] = /^[^:\s[]+(?=:)/.exec(value) ?? []
     if (key.startsWith('server.') && host !== undefined) hosts.set(key.slice('server.'.length), host)
   }
@@ -185,6 +196,13 @@ async function examineMembers(path: string, own: { sid: bigint } | null): Promis
   const isLocal = (address: string) => /^(127\.|::1$)/.test(address)
   const host = hosts.get(String(own?.sid)) ?? ''
   const address = addresses.get(host) ?? ''
+  // A server with several addresses needs only one of them.
+  const hasOneAddress = address !== '' && !properties.get(`server.${own?.sid}`)?.value.includes('|')
+  if (hasOneAddress && (await obstacleToListening(address, 0))?.code === 'EADDRNOTAVAIL') {
+    const { foreignLineFix } = await import('@vivarium/zookeeper-server/internal')
+    const fix = foreignLineFix(`server.${own!.sid}`, { file: path, dataDir }, true)
+    findings.push(problem(`${path}: ${host}`, 'is not an address of this machine', fix))
+  }
   if (isLocal(address) && ![...addresses.values()].every(isLocal))
     findings.push(
       problem(
