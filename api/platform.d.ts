@@ -285,6 +285,7 @@ export interface Property {
     value: string;
     where: string;
     misread?: string;
+    isGarbled?: true;
     resolved?: ReadonlyMap<string, string>;
 }
 export declare class Quantiles {

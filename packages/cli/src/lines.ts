@@ -6,6 +6,8 @@ import { splitLines } from '@vivarium/platform'
 export interface Decoder {
   write(chunk: Buffer): string
   end(): string
+  /** Set if the input cannot be decoded beyond the text that has been returned. */
+  readonly failure?: Error | null
 }
 
 /**
@@ -29,7 +31,7 @@ export class Lines implements AsyncIterable<string> {
     let isAfterCr = false
     for await (const chunk of this.#bytes) {
       const decoded = decoder.write(chunk as Buffer)
-      if (decoded === '') continue
+      if (decoded === '' && !decoder.failure) continue
       // This LF belongs to the CR at the end of the previous chunk.
       const text: string = isAfterCr && decoded[0] === '\n' ? decoded.slice(1) : decoded
       isAfterCr = text.endsWith('\r')
@@ -39,8 +41,10 @@ export class Lines implements AsyncIterable<string> {
         yield begun
         begun = line
       }
+      if (decoder.failure) throw decoder.failure
     }
     begun += decoder.end()
+    if (decoder.failure) throw decoder.failure
     if (begun !== '') yield begun
   }
 

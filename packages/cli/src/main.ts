@@ -64,8 +64,12 @@ async function main(typed: string[]): Promise<number> {
   }
   const { run } = await command.load()
   // Scripts that use Apache's names get Apache's behaviour.
-  return run(
-    argv,
-    Object.create(io, { isShortName: { value: command.aliases.includes(name) && name !== 'zkCli' } }),
-  )
+  const isShortName = command.aliases.includes(name) && name !== 'zkCli'
+  // Node has already replaced the invalid bytes. The argument may also name something that was garbled earlier.
+  const garbledAt = argv.findIndex(argument => argument.includes('\ufffd'))
+  if (garbledAt >= 0 && (isShortName || !/^(kafka|zk|zookeeper)/.test(name)))
+    io.stderr.write(
+      `WARNING: Argument ${garbledAt + 1} has the replacement character U+FFFD, so it was probably not UTF-8 and is garbled. Fix: switch the terminal or the script to UTF-8.\n`,
+    )
+  return run(argv, Object.create(io, { isShortName: { value: isShortName } }))
 }

@@ -1,21 +1,25 @@
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
-import { InputDecoder } from '../src/commands/kafka-console-producer/input-encoding.ts'
+import { InputDecoder } from '../src/input-encoding.ts'
 import { Lines } from '../src/lines.ts'
 
 const lines = ['{"name":"Jörg","price":"5 €"}', '{"name":"Anna"}']
 const text = `${lines.join('\r\n')}\r\n`
 const utf16 = (text: string) => Buffer.from(text, 'utf16le')
 
-async function read(bytes: Buffer, converts: boolean) {
+async function read(bytes: Buffer, isText: boolean, encoding: string | null = null, found: string[] = []) {
   const notices: string[] = []
   // Small chunks split characters and line ends.
   const chunks = Array.from({ length: Math.ceil(bytes.length / 5) }, (_, at) =>
     bytes.subarray(5 * at, 5 * at + 5),
   )
-  const decoder = new InputDecoder(converts, { notice: notice => void notices.push(notice) })
-  const found: string[] = []
+  const decoder = new InputDecoder({
+    isText,
+    encoding,
+    fix: 'state it',
+    notice: notice => void notices.push(notice),
+  })
   for await (const line of new Lines(Readable.from(chunks), decoder)) found.push(line)
   return { lines: found, notices: notices.join() }
 }
@@ -34,10 +38,28 @@ for (const [encoding, bytes, notice] of [
     assert.match(result.notices, notice)
   })
 
-test('piped bytes are not converted, and a warning names their encoding', async () => {
+test('Western text in a pipe is converted too, but valid UTF-8 is never changed', async () => {
   const result = await read(Buffer.from('J\xf6rg\n', 'latin1'), false)
-  assert.deepEqual(result.lines, ['J\ufffdrg'])
-  assert.match(result.notices, /Windows-1252.*garbled/)
+  assert.deepEqual(result.lines, ['Jörg'])
+  assert.match(result.notices, /Windows-1252/)
+  assert.deepEqual((await read(Buffer.from('a\0b\0'), false)).lines, ['a\0b\0'])
+})
+
+const gbk = Buffer.from('b1b1bea92cd5c5c8fd', 'hex')
+
+test('the lines end before the first one in an unknown encoding, which the error names', async () => {
+  for (const rest of ['', '\nlater\n']) {
+    const found: string[] = []
+    const bytes = Buffer.concat([Buffer.from('city\r\nZürich\r\n'), gbk, Buffer.from(rest)])
+    await assert.rejects(read(bytes, false, null, found), /Line 3 .*not UTF-8.*Fix: state it/)
+    assert.deepEqual(found, ['city', 'Zürich'])
+  }
+})
+
+test('a stated encoding is converted without a warning, and checked', async () => {
+  assert.deepEqual(await read(gbk, true, 'gbk'), { lines: ['北京,张三'], notices: '' })
+  assert.deepEqual((await read(utf16('北京\n'), false, 'utf-16le')).lines, ['北京'])
+  await assert.rejects(read(gbk.subarray(0, 3), true, 'gbk'), /Line 1 .*not valid gbk/)
 })
 
 test('files that were joined lose all their byte order marks, unless they are piped', async () => {

@@ -1,6 +1,6 @@
 import { splitList } from './base/index.ts'
 import { nearest as nearestName } from './nearest.ts'
-import type { Property } from './properties.ts'
+import { garbledWarning, type Property } from './properties.ts'
 import { showHidden } from './text.ts'
 
 /**
@@ -206,6 +206,7 @@ export function readConfig<K extends ConfigKeys>(
   for (const [name, key] of Object.entries(keys)) {
     const given = properties.get(name)
     values[name] = given === undefined ? key.default : parse(name, key, given)
+    if (given?.isGarbled) warnings.push(garbledWarning(name, given))
     if (given !== undefined && key.unsupported !== undefined) {
       warnings.push(`${given.where}: ${name} has no effect: ${key.unsupported}`)
     }

@@ -1,4 +1,5 @@
 import { isAscii } from 'node:buffer'
+import { decodeWestern } from './base/western-text.ts'
 import { decodeText, splitLines } from './text.ts'
 
 /** The value of an entry in a Java properties file, and where it is. */
@@ -12,6 +13,11 @@ export interface Property {
    * no difference.
    */
   misread?: string
+  /**
+   * Set if the file is read as Latin-1, although this value does not look like text in that encoding.
+   * @internal
+   */
+  isGarbled?: true
   /**
    * The parts of `value` that config providers supplied, by the text of their references. They may be secret.
    * @internal
@@ -28,9 +34,17 @@ export function parseProperties(content: string | Buffer, fileName: string): Map
   if (latin1 === text && isAscii(content)) return properties
   for (const [key, { value }] of parse(latin1 === text ? content.toString('utf8') : latin1, fileName)) {
     const property = properties.get(key)
-    if (property !== undefined && property.value !== value) property.misread = value
+    if (property === undefined || property.value === value) continue
+    property.misread = value
+    if (latin1 === text && decodeWestern(Buffer.from(property.value, 'latin1')) !== property.value)
+      property.isGarbled = true
   }
   return properties
+}
+
+/** A garbled value stays in effect, because Apache's servers read it in the same way. */
+export function garbledWarning(key: string, { where }: Property): string {
+  return `${where}: the value of ${key} is read as Latin-1 and is probably garbled, because the file is not valid UTF-8. Fix: save the file as UTF-8`
 }
 
 /**

@@ -47,6 +47,21 @@ test('a schema gets an id, by which everybody finds it', async () => {
   assert.deepEqual((await request('POST', '/subjects/orders-value', { schema })).body.version, 1)
 })
 
+test('a body that is not UTF-8 is refused instead of being stored with replacement characters', async () => {
+  const text = JSON.stringify({
+    schema: JSON.stringify({ type: 'fixed', name: 'Size', size: 1, doc: 'Größe' }),
+  })
+  const post = (body: Buffer<ArrayBuffer>) =>
+    fetch(`${registry.url}/subjects/sizes/versions`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body,
+    })
+  assert.match(await (await post(Buffer.from(text, 'latin1'))).text(), /not valid UTF-8/)
+  assert.equal((await post(Buffer.from(text))).status, 200)
+  assert.match((await request('GET', '/subjects/sizes/versions/1')).body.schema, /Größe/)
+})
+
 test('a change that breaks readers is rejected, and the level decides what breaks', async () => {
   const post = (schema: string) => request('POST', '/subjects/levels-value/versions', { schema })
   await post(record('Order', id))

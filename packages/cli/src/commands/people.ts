@@ -114,6 +114,8 @@ async function askPassword(name: string, { stdin, stderr }: CommandIo): Promise<
     for await (const password of lines) {
       if (password.length < minPasswordLength)
         throw new UsageError(`A password needs at least ${minPasswordLength} characters`)
+      if (password.includes('\ufffd'))
+        throw new UsageError('The password is not valid UTF-8, so no browser could send it')
       return password
     }
     throw new UsageError('The password is missing')

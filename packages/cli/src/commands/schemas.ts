@@ -2,8 +2,8 @@ import { extname } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import type { RegistryClient } from '@vivarium/kafka-client/formats'
 import { RegistryRefusal, summarizeSubjects, UnknownSchemaError } from '@vivarium/kafka-client/internal'
-import { decodeText } from '@vivarium/platform'
 import { counted, isJsonObject, parseLossless, tryParseJson } from '@vivarium/platform/internal/base'
+import { decodeInput } from '../input-encoding.ts'
 import type { CommandIo } from '../io.ts'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
 import { findRegistry, noRegistry, registryOption } from '../kafka-tools/find-registry.ts'
@@ -140,7 +140,8 @@ async function describe({ registry, subject, argument, out }: Request): Promise<
 
 async function register({ registry, subject, argument: file, options, io, out }: Request): Promise<void> {
   if (file === null) throw misuse('Name the file with the schema, or - for standard input')
-  const text = decodeText(file === '-' ? await buffer(io.stdin) : await readNamedFile(file))
+  const bytes = file === '-' ? await buffer(io.stdin) : await readNamedFile(file)
+  const text = decodeInput(bytes, message => out.notice(message))
   const type = options.value('type')?.toUpperCase() ?? typeOf(file, text)
   if (type !== 'AVRO' && type !== 'JSON' && type !== 'PROTOBUF')
     throw new UsageError(`--type takes avro, json or protobuf, not ${options.value('type')}`)

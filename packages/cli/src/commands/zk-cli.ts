@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { clearScreenDown, createInterface, cursorTo } from 'node:readline'
 import { type ClientAccess, parseConnectString, ZooKeeperError } from '@vivarium/zookeeper-client'
+import { checkFile, convertWithIconv, EncodingError, InputDecoder } from '../input-encoding.ts'
 import type { CommandIo } from '../io.ts'
 import { Lines } from '../lines.ts'
 import { UsageError } from '../tool/options.ts'
@@ -151,6 +152,11 @@ async function isConnected(shell: Shell, given: Given, io: CommandIo): Promise<b
 /** Runs lines until `quit` or the end of input. Returns the exit code of the last one. */
 async function runLines(shell: Shell, given: Given, io: CommandIo): Promise<number> {
   const isTyped = io.isTty && (io.stdin as NodeJS.ReadStream).isTTY === true
+  const decoding = {
+    isText: true,
+    fix: convertWithIconv,
+    notice: (text: string) => io.stderr.write(`${text}\n`),
+  }
   if (!given.isJson) io.stdout.write('Welcome to ZooKeeper!\n')
   // By default, an interactive shell does not wait for the connection: the prompt shows the connection's
   // state, and commands such as help or connect work while disconnected.
@@ -158,7 +164,7 @@ async function runLines(shell: Shell, given: Given, io: CommandIo): Promise<numb
   const typed = isTyped
     ? createInterface({ input: io.stdin, output: io.stdout, completer: completer(shell), historySize: 500 })
     : null
-  const lines = typed ?? new Lines(io.stdin)
+  const lines = typed ?? new Lines(io.stdin, io.isShortName ? new InputDecoder(decoding) : undefined)
   let isAsking = false
   const ask = () => {
     isAsking = isTyped
@@ -181,12 +187,19 @@ async function runLines(shell: Shell, given: Given, io: CommandIo): Promise<numb
   // Reads lines ahead, but runs one at a time.
   const input = lines[Symbol.asyncIterator]()
   ask()
-  for (let next = await input.next(); !next.done; next = await input.next()) {
-    isAsking = false
-    if (!isTyped && !given.isJson) io.stdout.write(`${shell.prompt}${next.value}\n`)
-    if (next.value.trim() !== '') exitCode = await shell.runLine(next.value)
-    if (shell.isOver) break
-    ask()
+  try {
+    if (io.isShortName) checkFile(io.stdin, decoding)
+    for (let next = await input.next(); !next.done; next = await input.next()) {
+      isAsking = false
+      if (!isTyped && !given.isJson) io.stdout.write(`${shell.prompt}${next.value}\n`)
+      if (next.value.trim() !== '') exitCode = await shell.runLine(next.value)
+      if (shell.isOver) break
+      ask()
+    }
+  } catch (error) {
+    if (!(error instanceof EncodingError)) throw error
+    io.stderr.write(`${error.message}\n`)
+    exitCode = 1
   }
   isAsking = false
   lines.close()

@@ -28,5 +28,6 @@ export {
   plainConfigValue,
   unitMs,
 } from './units.ts'
+export { decodeWestern } from './western-text.ts'
 export { within } from './within.ts'
 export { counted, splitList } from './words.ts'

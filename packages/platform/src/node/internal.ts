@@ -46,7 +46,7 @@ export {
   type LogKind,
 } from '../monitoring/log-feed.ts'
 export type { LogFile, LogFiles, TrackedLog } from '../monitoring/log-files.ts'
-export { formatProperties } from '../properties.ts'
+export { formatProperties, garbledWarning } from '../properties.ts'
 export { FormerNames } from '../tls/former-names.ts'
 export { trustFlags } from '../tls/jvm-trust.ts'
 export { type Purpose, renewalProblem } from '../tls/renewed-certificate.ts'

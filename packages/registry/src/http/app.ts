@@ -1,6 +1,7 @@
+import { isUtf8 } from 'node:buffer'
 import { prometheusText } from '@vivarium/platform'
 import { bugsMetric } from '@vivarium/platform/internal/base'
-import { type Context, Hono } from 'hono'
+import { type Context, Hono, type Next } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
 import { errors, RegistryError } from '../errors.ts'
 import type { RegistryNode } from '../node.ts'
@@ -46,6 +47,7 @@ export function createApp(options: AppOptions): { fetch(request: Request): Respo
     .use(bodyLimit({ maxSize: maxBodyBytes, onError: c => answerError(errors.tooLarge(), c) }))
   app.use(guard(options.isLocal))
   if (login !== null) app.use((c, next) => login.check(c, next))
+  app.use(refuseOtherEncodings)
   app
     // Producers register their schema at every start. If it is already known, no leader is needed.
     .post('/subjects/:subject/versions', async (c, next) => {
@@ -94,6 +96,13 @@ async function responseIfRegistered(env: SchemaEnv, c: Context): Promise<object 
     if (error instanceof RegistryError) return null
     throw error
   }
+}
+
+/** Invalid bytes would otherwise be stored as replacement characters, in a schema that can never be changed. */
+async function refuseOtherEncodings(c: Context, next: Next): Promise<void> {
+  if (c.req.raw.body !== null && !isUtf8(await c.req.arrayBuffer()))
+    throw new RegistryError(400, 'The body is not valid UTF-8. Fix: convert it to UTF-8')
+  await next()
 }
 
 /** Performs a write, locally or by forwarding it to the leader. Waits for an election to finish. */

@@ -8,6 +8,7 @@ import {
 } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { parseProperties } from '@vivarium/platform'
+import { garbledWarning } from '@vivarium/platform/internal'
 import { splitList } from '@vivarium/platform/internal/base'
 import {
   clusterOptions,
@@ -113,7 +114,7 @@ export const run = tool<Name>(
     const topics = options.values('topic')
     const steps = topics.length > 1 ? topics.map(topic => options.replacing({ topic: [topic] })) : [options]
     const entities = clients === null ? steps.map(entityOf) : null
-    const changes = action === 'alter' ? await changesOf(options) : null
+    const changes = action === 'alter' ? await changesOf(options, out) : null
     await withCluster(options, io, async cluster => {
       // Fails for a topic that does not exist, before any other topic is changed.
       if (topics.length > 1) await partitionsOf(cluster, topics)
@@ -134,7 +135,7 @@ async function throughZooKeeper(options: Given, action: 'describe' | 'alter', ou
   if (options.has('bootstrap-server'))
     throw new UsageError('Only one of --bootstrap-server and --zookeeper can be given')
   const entity = storedEntityOf(options)
-  const changes = action === 'alter' ? await changesOf(options) : null
+  const changes = action === 'alter' ? await changesOf(options, out) : null
   // These modules load the broker's code, which the other forms of this command do not need.
   const { ZooKeeperTopics } = await import('../kafka-topics/topics-by-zookeeper.ts')
   const { alterStored, describeStored } = await import('./configs-by-zookeeper.ts')
@@ -258,11 +259,12 @@ function entityByType(options: Given): Entity {
   return { type: type as Entity['type'], name }
 }
 
-async function changesOf(options: Given): Promise<Changes> {
+async function changesOf(options: Given, out: Output): Promise<Changes> {
   const file = options.value('add-config-file')
   if (file !== null && options.has('add-config'))
     throw new UsageError('Only one of --add-config and --add-config-file can be given')
-  const added = file === null ? parseConfigList(options.value('add-config') ?? '') : await configFile(file)
+  const added =
+    file === null ? parseConfigList(options.value('add-config') ?? '') : await configFile(file, out)
   const deleted = splitList(options.value('delete-config'))
   if (added.size + deleted.length === 0)
     throw new UsageError(
@@ -273,9 +275,11 @@ async function changesOf(options: Given): Promise<Changes> {
   return { added, deleted }
 }
 
-async function configFile(file: string): Promise<Map<string, string>> {
+async function configFile(file: string, out: Output): Promise<Map<string, string>> {
   try {
     const properties = parseProperties(await readFile(file), file)
+    for (const [key, property] of properties)
+      if (property.isGarbled) out.notice(`WARNING: ${garbledWarning(key, property)}`)
     return new Map([...properties].map(([key, { value }]) => [key, value]))
   } catch (error) {
     throw new ToolError(`Cannot read ${file}: ${(error as Error).message}`)

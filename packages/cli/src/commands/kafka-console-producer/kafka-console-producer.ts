@@ -1,5 +1,6 @@
 import { Producer } from '@vivarium/kafka-client'
 import { compressionTypes } from '@vivarium/kafka-protocol'
+import { EncodingError, fileOf, type InputDecoder } from '../../input-encoding.ts'
 import type { CommandIo } from '../../io.ts'
 import {
   clientProperties,
@@ -13,10 +14,9 @@ import { type RecordSender, type RecordToSend, senderTo } from '../../kafka-tool
 import { isFailure } from '../../kafka-tools/server-error.ts'
 import { Lines } from '../../lines.ts'
 import { type CommonOption, ignoredOption, mootOption, type Options, UsageError } from '../../tool/options.ts'
-import { tool } from '../../tool/tool.ts'
-import { InputDecoder, isFile } from './input-encoding.ts'
+import { ToolError, tool } from '../../tool/tool.ts'
 import { lineLayout, lineProperties, parseLine } from './line-reader.ts'
-import { prepareRecords, short } from './short-name.ts'
+import { decoderFor, prepareRecords, short } from './short-name.ts'
 
 const spec = {
   name: 'kafka-console-producer',
@@ -126,8 +126,8 @@ export const run = tool<Name>(spec, async (options, io, out) => {
     const record = parseLine(line, lineNumber, layout)
     return finish?.complete(record, lineNumber) ?? record
   }
-  const isText = finish?.encodes || (isFile(io.stdin) && !(options as Options).has('raw'))
-  const decoder = finish === null ? undefined : new InputDecoder(isText, out)
+  const isText = finish?.encodes || (fileOf(io.stdin) !== null && !(options as Options).has('raw'))
+  const decoder = finish === null ? undefined : decoderFor(io.stdin, options, isText, out)
   const producer = new Producer(cluster, producerOptions)
   try {
     return await sendLines(senderTo(topic, cluster, producer), decoder, recordOf, options, io)
@@ -219,6 +219,10 @@ async function sendLines(
       if (outbox.heldBytes >= maxHeldBytes) await outbox.drained()
       prompt()
     }
+  } catch (error) {
+    if (!(error instanceof EncodingError)) throw error
+    await outbox.drained()
+    throw new ToolError(`${error.message}\nRecords written so far: ${outbox.sentCount}.`)
   } finally {
     // Send the lines before an invalid one.
     process.off('SIGINT', interrupt)
@@ -239,6 +243,7 @@ class Outbox {
   #sending: Promise<void> | null = null
   #timer: NodeJS.Timeout | null = null
   heldBytes = 0
+  sentCount = 0
   hasFailed = false
 
   constructor(
@@ -290,6 +295,7 @@ class Outbox {
       this.#sizes.splice(0, count)
       try {
         await this.#sender(batch)
+        this.sentCount += batch.length
       } catch (error) {
         if (!isFailure(error)) throw error
         this.hasFailed = true

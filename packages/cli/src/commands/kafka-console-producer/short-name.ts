@@ -2,6 +2,7 @@
 
 import type { Cluster } from '@vivarium/kafka-client'
 import { reportIfBug } from '@vivarium/platform/internal/base'
+import { checkFile, EncodingError, InputDecoder } from '../../input-encoding.ts'
 import { typed } from '../../installation.ts'
 import type { ClientSecurity } from '../../kafka-tools/client-security.ts'
 import { findRegistry, noRegistry, registryOption } from '../../kafka-tools/find-registry.ts'
@@ -21,6 +22,11 @@ export const short: ShortSpec = {
     header: { short: 'H', argument: '<name=value>', isRepeatable: true, about: 'A header of every record.' },
     partition: { short: 'p', argument: '<number>', about: 'Write to this partition.' },
     encode: { about: 'Read JSON, and encode it with the topic’s schema.' },
+    encoding: {
+      argument: '<name>',
+      about: 'The character encoding of the input, such as gbk, shift_jis or windows-1251.',
+      yieldsAbbreviations: true,
+    },
     raw: { about: 'Send the lines as they are, even if the topic has a schema.' },
     ...registryOption,
   },
@@ -31,7 +37,7 @@ export const short: ShortSpec = {
     'seq 1000 | vivarium produce numbers --compression-codec zstd',
   ],
   notes:
-    'Lines that you type are encoded with the latest schemas of <topic>-value and <topic>-key, if these subjects exist.\nLines from a pipe or a file are sent as they are, unless you add --encode or --schema-registry.\nA file in UTF-16 or Windows-1252 is converted to UTF-8.',
+    'Lines that you type are encoded with the latest schemas of <topic>-value and <topic>-key, if these subjects exist.\nLines from a pipe or a file are sent as they are, unless you add --encode or --schema-registry.\nUTF-16, and Western text in Windows-1252, are converted to UTF-8. Any other encoding needs --encoding.',
 }
 
 interface RecordFinisher {
@@ -84,6 +90,42 @@ export async function prepareRecords(
     return record
   }
   return { encodes: encoders.size > 0, complete }
+}
+
+/** Returns the decoder of the input. A file is checked first, so that it is written either whole or not at all. */
+export function decoderFor(
+  input: NodeJS.ReadableStream,
+  options: Options,
+  isText: boolean,
+  out: Output,
+): InputDecoder {
+  const encoding = options.value('encoding')
+  if (encoding !== null && !isKnownEncoding(encoding))
+    throw new UsageError(
+      `--encoding takes a name such as gbk, big5, shift_jis, euc-kr or windows-1251, not ${encoding}`,
+    )
+  const decoding = {
+    encoding,
+    isText,
+    output: 'the records',
+    fix: 'state the encoding of the input, such as --encoding gbk, shift_jis, windows-1251 or windows-1252',
+    notice: (message: string) => out.notice(message),
+  }
+  try {
+    checkFile(input, decoding)
+  } catch (error) {
+    throw error instanceof EncodingError ? new ToolError(`${error.message}\nNo record was written.`) : error
+  }
+  return new InputDecoder(decoding)
+}
+
+function isKnownEncoding(name: string): boolean {
+  try {
+    return new TextDecoder(name).encoding !== ''
+  } catch (error) {
+    if (error instanceof RangeError) return false
+    throw error
+  }
 }
 
 /** Reads `name=value`, or `name:value` as in rpk. */
