@@ -162,6 +162,11 @@ export interface FilePart {
     readonly position: number;
     readonly length: number;
 }
+export interface HostCheck {
+    readonly isEnforced: boolean;
+    knownHosts(): readonly string[];
+    onMismatch(address: string, problem: string): void;
+}
 export interface JaasEntry {
     readonly module: string;
     readonly options: ReadonlyMap<string, string>;
@@ -340,6 +345,7 @@ export interface Timer {
 }
 export interface TlsClient extends TlsIdentity {
     readonly checksHost: boolean;
+    readonly hostMismatchFix?: string;
 }
 export interface TlsIdentity {
     readonly key: string | null;
@@ -353,6 +359,7 @@ export interface TlsServer extends TlsIdentity {
     readonly clientAuth: 'none' | 'requested' | 'required';
     readonly admitsPlain?: boolean;
     readonly current?: TlsIdentity;
+    readonly hostCheck?: HostCheck | undefined;
     onRefused(host: string, problem: string): void;
 }
 export interface TrackedLog extends Pick<LogFiles, 'open' | 'rotated'> {

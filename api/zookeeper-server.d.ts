@@ -122,6 +122,7 @@ export interface TlsSettings {
     readonly identity: $platform.TlsIdentity;
     readonly clientAuth: 'none' | 'requested' | 'required';
     readonly checksHost: boolean;
+    readonly incomingHosts: 'refuse' | 'warn' | 'ignore';
     readonly reload?: () => Promise<$platform.TlsIdentity>;
 }
 export interface WriteRequest {

@@ -876,7 +876,7 @@ spec:
             - name: ZOO_SERVERS
               value: server.1=zookeeper-0.zookeeper.$(NAMESPACE).svc:2888:3888 server.2=zookeeper-1.zookeeper.$(NAMESPACE).svc:2888:3888 server.3=zookeeper-2.zookeeper.$(NAMESPACE).svc:2888:3888
             - name: ZOO_CFG_EXTRA
-              value: client.certReload=true quorumListenOnAllIPs=true secureClientPort=2181 ssl.keyStore.location=/run/vivarium/keystore.pem ssl.quorum.keyStore.location=/run/vivarium/keystore.pem ssl.quorum.trustStore.location=/etc/vivarium-tls/ca.crt ssl.quorum.trustStore.type=PEM ssl.trustStore.location=/etc/vivarium-tls/ca.crt ssl.trustStore.type=PEM sslQuorum=true sslQuorumReloadCertFiles=true
+              value: client.certReload=true quorumListenOnAllIPs=true secureClientPort=2181 ssl.keyStore.location=/run/vivarium/keystore.pem ssl.quorum.clientHostnameVerification=true ssl.quorum.keyStore.location=/run/vivarium/keystore.pem ssl.quorum.trustStore.location=/etc/vivarium-tls/ca.crt ssl.quorum.trustStore.type=PEM ssl.trustStore.location=/etc/vivarium-tls/ca.crt ssl.trustStore.type=PEM sslQuorum=true sslQuorumReloadCertFiles=true
             - name: VIVARIUM_LOG_LISTEN
               value: :9181
             - name: VIVARIUM_MONITOR_SECRET

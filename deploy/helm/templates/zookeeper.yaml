@@ -5,6 +5,7 @@ secureClientPort: 2181
 client.certReload: true
 {{ include "vivarium.zookeeperStores" "ssl." }}
 sslQuorum: true
+ssl.quorum.clientHostnameVerification: true
 sslQuorumReloadCertFiles: true
 {{ include "vivarium.zookeeperStores" "ssl.quorum." }}
 {{- end }}

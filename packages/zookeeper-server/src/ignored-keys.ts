@@ -63,6 +63,11 @@ export const ignoredKeys: ConfigKeys = {
     'no certificate makes its owner a superuser: use superUser with SASL, or DigestAuthenticationProvider.superDigest',
     'X509AuthenticationProvider.superUser',
   ),
+  ...unsupported(
+    'reverse DNS records are never trusted: a name in the certificate must resolve to the peer’s address',
+    'ssl.allowReverseDnsLookup',
+    'ssl.quorum.allowReverseDnsLookup',
+  ),
   ...unsupported('choose the versions of TLS with enabledProtocols', 'ssl.protocol', 'ssl.quorum.protocol'),
   ...unsupported(
     'this server has no settings for the timing and number of TLS handshakes',

@@ -10,6 +10,7 @@ import {
 import { KerberosService, type Purpose, renewCertificates } from '@vivarium/platform/internal'
 import { BackgroundBugs, SerialWork } from '@vivarium/platform/internal/base'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
+import { hostMismatchFix, quorumHostCheck } from './access/host-checks.ts'
 import { answerWord, isFourLetterWord } from './admin/four-letter-words.ts'
 import { ServerView } from './admin/server-view.ts'
 import { AuditLog } from './audit/audit-log.ts'
@@ -193,13 +194,18 @@ export class ZooKeeperServer {
     if (quorumTls === null) return this.#world
     const { identity, checksHost } = quorumTls
     const log = this.#world.log.named('QuorumCnxManager')
+    // Apache's manual tells operators to look for these lines at each step of a change to TLS.
+    log.info(`Using ${values.sslQuorum ? 'TLS encrypted' : 'insecure (non-TLS)'} quorum communication`)
+    log.info(`Port unification ${values.portUnification ? 'enabled' : 'disabled'}`)
+    log.info(`Creating ${values.portUnification ? 'TLS-enabled' : 'TLS-only'} quorum server socket`)
     const network = withTls(this.#world.network, {
-      client: values.sslQuorum ? () => ({ ...identity, checksHost }) : null,
+      client: values.sslQuorum ? () => ({ ...identity, checksHost, hostMismatchFix }) : null,
       server: {
         ...identity,
         current: identity,
         clientAuth: 'required',
         admitsPlain: values.portUnification,
+        hostCheck: quorumHostCheck(quorumTls, () => this.#peer!.memberHosts, log),
         onRefused: (host, problem) => log.warn(`Refused the connection of /${host}: ${problem}`),
       },
     })

@@ -32,7 +32,7 @@ import {
 import { ConfigurationFiles, versionInName } from './members/configuration-files.ts'
 import { ownProperties } from './own-properties.ts'
 import { keys } from './settings-keys.ts'
-import { isTlsKey, readTls, type TlsSettings } from './tls-settings.ts'
+import { hostCheckWarnings, isTlsKey, readTls, type TlsSettings } from './tls-settings.ts'
 
 /** The settings of a ZooKeeper server, parsed and validated. */
 export interface ServerSettings {
@@ -191,7 +191,7 @@ async function checkSettings(
   const hasQuorumTls = values.sslQuorum || values.portUnification
   const quorumTls = hasQuorumTls ? await readTls(disk, file, properties, 'ssl.quorum.') : null
   if (clientTls?.clientAuth !== 'none') warnings.push(...(clientTls?.identity.trustWarnings ?? []))
-  warnings.push(...(quorumTls?.identity.trustWarnings ?? []))
+  warnings.push(...(quorumTls?.identity.trustWarnings ?? []), ...hostCheckWarnings(properties))
   return {
     file,
     values,

@@ -14,11 +14,16 @@ export interface TlsSettings {
   readonly clientAuth: 'none' | 'requested' | 'required'
   /** Whether to verify that a peer's certificate matches its host name. */
   readonly checksHost: boolean
+  /**
+   * The treatment of an incoming connection whose certificate does not belong to its host.
+   * @internal
+   */
+  readonly incomingHosts: 'refuse' | 'warn' | 'ignore'
   /** Reloads the key stores. */
   readonly reload?: () => Promise<TlsIdentity>
 }
 
-const others = ['hostnameVerification', 'clientAuth', 'protocol']
+const others = ['hostnameVerification', 'clientHostnameVerification', 'clientAuth', 'protocol']
 const prefixes = ['ssl.quorum.', 'ssl.']
 
 export const tlsKeys: readonly string[] = prefixes.flatMap(prefix =>
@@ -64,5 +69,40 @@ export async function readTls(
       fix: 'set it to a key store with this server’s key and certificate',
     })
   const reload = async () => (await readTls(disk, file, properties, prefix)).identity
-  return { identity, clientAuth, checksHost: get('hostnameVerification')?.toLowerCase() !== 'false', reload }
+  const checksHost = flagOf(properties, `${prefix}hostnameVerification`) !== false
+  const incomingHosts = checksHost ? incomingHostsOf(properties, prefix) : 'ignore'
+  return { identity, clientAuth, checksHost, incomingHosts, reload }
+}
+
+/**
+ * Apache ZooKeeper checks the hosts of incoming quorum peers unless it is in FIPS mode, which is the default from
+ * 3.9 on, but not in 3.8. So a configuration that says nothing may come from either, and only gets a warning.
+ */
+function incomingHostsOf(
+  properties: ReadonlyMap<string, Property>,
+  prefix: string,
+): TlsSettings['incomingHosts'] {
+  const asked = flagOf(properties, `${prefix}clientHostnameVerification`)
+  if (asked !== null) return asked ? 'refuse' : 'ignore'
+  if (prefix === 'ssl.') return 'ignore'
+  return flagOf(properties, 'fips-mode') === false ? 'refuse' : 'warn'
+}
+
+/** Returns null unless the key is set to true or false. */
+function flagOf(properties: ReadonlyMap<string, Property>, key: string): boolean | null {
+  const text = properties.get(key)?.value.trim().toLowerCase()
+  return text === 'true' || text === 'false' ? text === 'true' : null
+}
+
+/** Returns a warning for each `clientHostnameVerification` that does not have the intended effect. */
+export function hostCheckWarnings(properties: ReadonlyMap<string, Property>): string[] {
+  return prefixes.flatMap(prefix => {
+    const [key, general] = [`${prefix}clientHostnameVerification`, `${prefix}hostnameVerification`]
+    const property = properties.get(key)
+    if (property === undefined) return []
+    const asked = flagOf(properties, key)
+    const ignored = `${property.where}: ${key}=${property.value} has no effect`
+    if (asked === null) return [`${ignored}: it must be true or false`]
+    return asked && flagOf(properties, general) === false ? [`${ignored}, because ${general} is false`] : []
+  })
 }

@@ -9,6 +9,7 @@ import {
   type Network,
   type Receiver,
 } from '../network.ts'
+import { checkClientHost } from './client-hosts.ts'
 import { nodeClock } from './clock.ts'
 import { NodeDiskFile } from './disk.ts'
 import { listenOnSecondLoopback, plainHost } from './loopbacks.ts'
@@ -47,7 +48,9 @@ export const nodeNetwork: Network = {
   listen: (address, onConnection, { tls, admit = () => true } = {}) =>
     new Promise((resolve, reject) => {
       const accept = (socket: Socket) => onConnection(new NodeConnection(socket))
-      const secure = tls === undefined ? null : tlsServer(tls, accept)
+      const acceptSecure = (socket: TLSSocket) =>
+        tls?.hostCheck === undefined ? accept(socket) : checkClientHost(socket, tls.hostCheck, lookup, accept)
+      const secure = tls === undefined ? null : tlsServer(tls, acceptSecure)
       const admitsPlain = tls?.admitsPlain ?? false
       const enter = (socket: Socket): void => {
         if (secure !== null && admitsPlain) return dispatchByProtocol(socket, secure, accept)
@@ -117,7 +120,7 @@ export const nodeNetwork: Network = {
       const fail = (error: Error) => {
         clearTimeout(timer)
         signal?.removeEventListener('abort', cancel)
-        reject(tls === undefined ? error : explainServer(error, address))
+        reject(tls === undefined ? error : explainServer(error, address, tls.hostMismatchFix))
       }
       socket.once('error', fail)
       socket.once(tls === undefined ? 'connect' : 'secureConnect', () => {

@@ -176,10 +176,12 @@ export function tlsConnect({ host, port }: Address, tls: TlsClient, lookup: Look
 }
 
 /** Explains a problem with a server's certificate. Returns other errors unchanged. */
-export function explainServer(error: Error, { host, port }: Address): Error {
-  const reason = reasons[(error as NodeJS.ErrnoException).code ?? '']
+export function explainServer(error: Error, { host, port }: Address, hostMismatchFix?: string): Error {
+  const { code = '' } = error as NodeJS.ErrnoException
+  const reason = reasons[code]
   if (reason === undefined) return error
-  return new Error(`the certificate of ${host}:${port} was rejected: ${reason}`, { cause: error })
+  const fix = code === 'ERR_TLS_CERT_ALTNAME_INVALID' && hostMismatchFix ? `. Fix: ${hostMismatchFix}` : ''
+  return new Error(`the certificate of ${host}:${port} was rejected: ${reason}${fix}`, { cause: error })
 }
 
 /** Returns the subject of the peer's valid certificate, as Java writes it and as releases before 0.4 did. */

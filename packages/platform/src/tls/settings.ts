@@ -36,13 +36,32 @@ export interface TlsServer extends TlsIdentity {
    * @internal
    */
   readonly current?: TlsIdentity
+  /**
+   * Checks that a client's certificate belongs to the client's host.
+   * @internal
+   */
+  readonly hostCheck?: HostCheck | undefined
   /** Called when a connection ends before the handshake is done, with the reason in plain words. */
   onRefused(host: string, problem: string): void
+}
+
+/** How a listener checks the hosts of its clients (`client-host.ts`). */
+export interface HostCheck {
+  /** Whether a client that fails the check is refused. Otherwise it is only reported, and never delayed. */
+  readonly isEnforced: boolean
+  /** Returns the hosts whose certificates pass from any address. */
+  knownHosts(): readonly string[]
+  onMismatch(address: string, problem: string): void
 }
 
 export interface TlsClient extends TlsIdentity {
   /** Whether to verify that the server's certificate matches the host name. */
   readonly checksHost: boolean
+  /**
+   * The advice that the error gives if the server's certificate does not match the host name.
+   * @internal
+   */
+  readonly hostMismatchFix?: string
 }
 
 /** Reads key store and trust store as the settings say. Rejects with a ConfigError that names the setting. */

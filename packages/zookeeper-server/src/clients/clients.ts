@@ -12,6 +12,7 @@ import { FormerNames } from '@vivarium/platform/internal'
 import { FairShares, reportIfBug, SerialWork, UnsentBytes } from '@vivarium/platform/internal/base'
 import type { ConnectRequest } from '@vivarium/zookeeper-protocol'
 import type { ClientLogins } from '../access/client-logins.ts'
+import { clientHostCheck } from '../access/host-checks.ts'
 import { Activity } from '../activity/activity.ts'
 import { budgets } from '../budgets.ts'
 import { listenWithRetries } from '../listen-with-retries.ts'
@@ -202,12 +203,19 @@ export class Clients implements ConnectionHost {
   }
 
   #tls(): TlsServer {
-    const { identity, clientAuth } = this.#settings.clientTls!
+    const tls = this.#settings.clientTls!
+    const { identity, clientAuth } = tls
     const onRefused = (host: string, problem: string) => {
       this.stats.failedHandshakes++
       this.log.warn(`Refused the connection of /${host}: ${problem}`)
     }
-    return { ...identity, current: identity, clientAuth, onRefused }
+    return {
+      ...identity,
+      current: identity,
+      clientAuth,
+      hostCheck: clientHostCheck(tls, onRefused),
+      onRefused,
+    }
   }
 
   /** The address at which clients connect with TLS; null without one. */

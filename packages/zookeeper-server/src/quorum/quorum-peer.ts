@@ -118,7 +118,7 @@ export class QuorumPeer implements Voter {
     this.#clock = world.clock
     this.#log = world.log.named('QuorumPeer')
     this.#syncBackoff = new SyncBackoff(world.clock, settings.values.tickTime)
-    const hosts = () => [...this.#electionAddresses().all.values()].flat().map(({ host }) => host)
+    const hosts = () => this.memberHosts
     const mechanisms =
       settings.memberLogins && new MemberMechanisms(settings.memberLogins, settings.values, world, hosts)
     this.#logins = new MemberLogins(mechanisms, world, role.stats.ensembleAuth)
@@ -144,6 +144,11 @@ export class QuorumPeer implements Voter {
       this.#failover,
     )
     clients.failover.ensemble = this.#failover
+  }
+
+  /** The hosts of all servers in the current or the next configuration. */
+  get memberHosts(): string[] {
+    return [...this.#electionAddresses().all.values()].flat().map(({ host }) => host)
   }
 
   async start(): Promise<void> {
