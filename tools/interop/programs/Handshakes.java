@@ -6,7 +6,8 @@ import java.security.KeyStore;
 import java.util.*;
 import javax.net.ssl.*;
 import org.apache.kafka.common.config.ConfigDef;
-import org.apache.kafka.common.security.ssl.DefaultSslEngineFactory;
+import org.apache.kafka.common.network.ConnectionMode;
+import org.apache.kafka.common.security.ssl.*;
 import org.apache.zookeeper.common.*;
 
 /**
@@ -16,7 +17,9 @@ import org.apache.zookeeper.common.*;
 public class Handshakes {
   /** `entries` are Kafka's settings for the contents in PEM. */
   record Store(String path, String type, String password, Map<String, String> entries) {}
-  record Meeting(boolean isZooKeeper, String host, Map<String, String> server, Map<String, String> client) {}
+  enum Kind { kafka, zookeeper, quorum, renewal }
+  /** `flags` are system properties. In a renewal, `server` has the present settings of a listener, and `client` the new ones. */
+  record Meeting(Kind kind, String host, Map<String, String> flags, Map<String, String> server, Map<String, String> client) {}
   record Job(List<Store> stores, List<Meeting> meetings) {}
 
   public static void main(String[] ignored) throws Exception {
@@ -25,12 +28,15 @@ public class Handshakes {
     // Java puts each PEM key into a PKCS12 store in memory, which would take most of the time.
     System.setProperty("keystore.pkcs12.keyPbeIterationCount", "1");
     for (Meeting meeting : job.meetings) {
+      meeting.flags.forEach(System::setProperty);
       try {
-        shakeHands(engine(meeting, true), engine(meeting, false));
+        if (meeting.kind == Kind.renewal) renew(meeting.server, meeting.client);
+        else shakeHands(engine(meeting, true), engine(meeting, false));
         System.out.println("accepted");
       } catch (Exception e) {
         System.out.println("refused " + e.toString().replace('\n', ' '));
       }
+      meeting.flags.keySet().forEach(System::clearProperty);
     }
   }
 
@@ -51,17 +57,29 @@ public class Handshakes {
     }
   }
 
-  static DefaultSslEngineFactory factory(Map<String, String> settings) {
+  static Map<String, Object> parse(Map<String, String> settings) {
     Map<String, Object> values = new ConfigDef().withClientSslSupport().parse(settings);
-    values.put("ssl.client.auth", "required");
+    values.put("ssl.client.auth", settings.getOrDefault("ssl.client.auth", "required"));
+    return values;
+  }
+
+  static DefaultSslEngineFactory factory(Map<String, String> settings) {
     DefaultSslEngineFactory factory = new DefaultSslEngineFactory();
-    factory.configure(values);
+    factory.configure(parse(settings));
     return factory;
+  }
+
+  /** Throws if the listener between brokers would refuse the new settings. */
+  static void renew(Map<String, String> present, Map<String, String> next) {
+    try (SslFactory listener = new SslFactory(ConnectionMode.SERVER, null, true)) {
+      listener.configure(parse(present));
+      listener.validateReconfiguration(parse(next));
+    }
   }
 
   static SSLEngine engine(Meeting meeting, boolean isClient) throws Exception {
     Map<String, String> settings = isClient ? meeting.client : meeting.server;
-    if (!meeting.isZooKeeper) {
+    if (meeting.kind == Kind.kafka) {
       String check = settings.getOrDefault("ssl.endpoint.identification.algorithm", "https");
       return isClient ? factory(settings).createClientSslEngine(meeting.host, 1, check) : factory(settings).createServerSslEngine(meeting.host, 1);
     }
@@ -69,6 +87,14 @@ public class Handshakes {
     // ZooKeeper 3.9.3 would otherwise enable only TLS 1.3, and refuse all rows about older suites.
     config.setProperty("zookeeper.ssl.enabledProtocols", "TLSv1.2,TLSv1.3");
     settings.forEach((key, value) -> config.setProperty("zookeeper." + key, value));
+    if (meeting.kind == Kind.quorum) {
+      try (QuorumX509Util util = new QuorumX509Util()) {
+        SSLEngine engine = util.createSSLContext(config).createSSLEngine(meeting.host, 1);
+        engine.setUseClientMode(isClient);
+        engine.setNeedClientAuth(true);
+        return engine;
+      }
+    }
     config.setProperty("zookeeper.ssl.hostnameVerification", isClient ? settings.getOrDefault("ssl.hostnameVerification", "true") : "false");
     try (ClientX509Util util = new ClientX509Util()) {
       return (isClient ? util.createNettySslContextForClient(config) : util.createNettySslContextForServer(config)).newEngine(ByteBufAllocator.DEFAULT, meeting.host, 1);

@@ -9,6 +9,8 @@ export interface Side {
   format: 'PEM' | 'JKS' | 'PKCS12' | 'JCEKS'
   /** Whether one file is both key store and trust store. */
   isOneFile?: boolean
+  /** Whether the JVM's flags name the trust store, instead of the settings. */
+  trustsByFlags?: boolean
   password: string
   /** By Kafka's names, without `ssl.`. */
   settings: Record<string, string>
@@ -20,11 +22,15 @@ interface Exception {
   refusal?: RegExp
   /** Whether we may accept what Java refuses. */
   mayAccept?: boolean
+  /** Whether we must accept it, although Java refuses it. */
+  mustAccept?: boolean
 }
 
 export interface Row extends Exception {
   title: string
   host?: string
+  /** System properties of both sides. */
+  flags?: Record<string, string>
   server?: Partial<Side>
   client?: Partial<Side>
 }
@@ -161,7 +167,96 @@ const settings: [own: Record<string, string>, peer?: Record<string, string>, exc
   [{ 'cipher.suites': 'TLS_NONE' }],
 ]
 
+export const revocationFlag = 'com.sun.net.ssl.checkRevocation'
+const byFlags = (trusted: Issued[]): Partial<Side> => ({ trusted, format: 'JKS', trustsByFlags: true })
+/** No certificate here names a revocation list, so a check of such lists refuses them all. */
+const withJvmFlags: Row[] = [
+  { title: 'no revocation check', flags: { [revocationFlag]: 'false' } },
+  { title: 'a revocation check', flags: { [revocationFlag]: 'true' } },
+  ...(['server', 'client'] as const).flatMap(side => [
+    { title: `the CA in the JVM’s trust store, at a ${side}`, [side]: byFlags([root]) },
+    { title: `another CA in the JVM’s trust store, at a ${side}`, [side]: byFlags([other]) },
+    {
+      title: `a revocation check with the JVM’s trust store, at a ${side}`,
+      flags: { [revocationFlag]: 'true' },
+      [side]: byFlags([root]),
+    },
+  ]),
+]
+
+/** The only host in the server lines of `quorumRows`. */
+export const memberHost = 'one.zk.example'
+const withNames = (...names: object[]) => leaf('peer', { extensions: [altNames(...names)] })
+const elsewhere = { type: 7, ip: '127.0.0.9' }
+const incomingPeers: [title: string, own: Issued, exception?: Exception][] = [
+  ['its address', app],
+  ['another address', withNames(elsewhere)],
+  ['a name that resolves to its address', withNames(elsewhere, dns('localhost'))],
+  ['its address as a name', withNames(dns('127.0.0.1'))],
+  ['such a name in the subject', leaf('localhost', { extensions: [] })],
+  [
+    'such a name in the subject, beside another address',
+    leaf('localhost', { extensions: [altNames(elsewhere)] }),
+  ],
+  ['its address in the subject', leaf('127.0.0.1', { extensions: [] })],
+  ['the name of an application', leaf('Billing Service', { extensions: [] })],
+  // We do not compare the address of a member, which NAT or a stale DNS record would get wrong.
+  ['a wildcard for a member’s host', withNames(dns('*.zk.example')), { mustAccept: true }],
+  ['a wildcard for other hosts', withNames(dns('*.apps.example'))],
+]
+
+/** A peer connects from 127.0.0.1 to the quorum port of a server. */
+export const quorumRows: Row[] = [
+  ...incomingPeers.map(([title, own, exception]) => ({
+    title: `a peer with ${title}`,
+    flags: { 'zookeeper.fips-mode': 'false' },
+    client: { own },
+    ...exception,
+  })),
+  {
+    title: 'a peer with another address, by default',
+    client: { own: withNames(elsewhere) },
+  },
+  {
+    title: 'a peer with another address, without hostnameVerification',
+    flags: { 'zookeeper.fips-mode': 'false' },
+    server: { settings: { hostnameVerification: 'false' } },
+    client: { own: withNames(elsewhere) },
+  },
+]
+
+const withPurposes = (purposes: object) => extended({ name: 'extKeyUsage', ...purposes })
+const renewals: [title: string, own: Issued][] = [
+  ['both purposes', withPurposes({ serverAuth: true, clientAuth: true })],
+  ['the purpose serverAuth alone', withPurposes({ serverAuth: true })],
+  ['the purpose clientAuth alone', withPurposes({ clientAuth: true })],
+  ['an expired certificate', leaf('app', { isExpired: true })],
+  ['another issuing CA below the trusted root', leaf('app', { issuer: other })],
+  ['a CA that is not trusted', leaf('app', { issuer: named('Stranger', { isCa: true }) })],
+]
+
+/** The listener between brokers has the stores of `server`, and gets those of `client`. */
+export const renewalRows: Row[] = [
+  ...['required', 'none'].flatMap(clientAuth =>
+    renewals.map(([title, own]) => {
+      const settings = { 'client.auth': clientAuth }
+      return {
+        title: `${title}, with ssl.client.auth=${clientAuth}`,
+        server: { settings },
+        client: { own, settings },
+      }
+    }),
+  ),
+  // Apache Kafka demands that a handshake with the old certificate succeeds too.
+  {
+    title: 'the repair of an expired certificate',
+    server: { own: leaf('app', { isExpired: true }) },
+    mustAccept: true,
+  },
+]
+
 export const rows: Row[] = [
+  ...withJvmFlags,
   ...(['PEM', 'JKS', 'PKCS12'] as const).flatMap(format =>
     inEveryFormat.flatMap(trust => judged(format, trust)),
   ),
