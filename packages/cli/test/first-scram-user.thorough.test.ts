@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { startServer } from '../../test-support/src/embedded-server.ts'
+import { makeCertificate } from '@vivarium/platform/certificates'
+import { startServer, temporaryFolder } from '../../test-support/src/embedded-server.ts'
 import { freePorts } from '../../test-support/src/free-ports.ts'
 import { ServerProcess } from '../../test-support/src/server-process.ts'
 import { until } from '../../test-support/src/until.ts'
@@ -77,3 +78,41 @@ test('kafka-configs --zookeeper prepares users and brokers in a chroot that does
   assert.doesNotMatch(brokers[0]!.output, /Ignoring/)
   assert.match((await configs(...ofBroker, 'message.max.bytes=1000000')).stderr, /Broker 1 is running/)
 })
+
+for (const clientAuth of ['need', 'none'])
+  test(`with a certificate and ssl.clientAuth=${clientAuth}, the credentials are never left open to the world`, async () => {
+    await using folder = await temporaryFolder()
+    const times = { from: new Date(Date.now() - 86_400_000), until: new Date(Date.now() + 86_400_000) }
+    const authority = makeCertificate({ name: 'authority', ...times })
+    const own = makeCertificate({ name: 'kafka', hosts: ['127.0.0.1'], authority, ...times })
+    const [store, trusted, file] = ['own.pem', 'ca.pem', 'tls.properties'].map(name =>
+      join(folder.path, name),
+    )
+    await writeFile(store!, own.key + own.certificate)
+    await writeFile(trusted!, authority.certificate)
+    await writeFile(
+      file!,
+      `zookeeper.ssl.client.enable=true\nzookeeper.ssl.keystore.location=${store}\nzookeeper.ssl.truststore.location=${trusted}`,
+    )
+    await using zookeeper = await startServer({
+      config: {
+        'client.portUnification': 'true',
+        'ssl.clientAuth': clientAuth,
+        'ssl.keyStore.location': store!,
+        'ssl.trustStore.location': trusted!,
+      },
+    })
+    const connect = `127.0.0.1:${zookeeper.port}`
+    const user = ['--zookeeper', connect, '--user', 'admin']
+    const asKafka = [...user, '--zk-tls-config-file', file!]
+    const added = await runCommand('kafka-configs', [
+      ...asKafka,
+      '--alter',
+      '--add-config',
+      'SCRAM-SHA-256=[password=x]',
+    ])
+    if (clientAuth === 'none') return assert.match(added.stderr, /Fix: set ssl.clientAuth=need/)
+    assert.match((await runCommand('kafka-configs', [...asKafka, '--describe'])).stdout, /stored_key/)
+    const anonymous = await runCommand('kafka-configs', [...user, '--describe'])
+    assert.match(anonymous.stderr, /NOAUTH for \/config\/users\/admin. Fix: authenticate/)
+  })

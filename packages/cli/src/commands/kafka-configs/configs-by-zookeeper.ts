@@ -9,6 +9,7 @@ import {
 } from '@vivarium/broker/internal'
 import { scramCredential, scramHashes } from '@vivarium/kafka-protocol'
 import { nodeRandom } from '@vivarium/platform/node'
+import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-client'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { ToolError } from '../../tool/tool.ts'
@@ -21,11 +22,33 @@ export interface StoredEntity {
   readonly name: string | null | undefined
 }
 
-export async function describeStored(
+const fixes: Readonly<Record<number, string>> = {
+  [errorCode.NOAUTH]:
+    'authenticate as the brokers do, with --zk-tls-config-file or with a JAAS file in KAFKA_OPTS',
+  [errorCode.INVALIDACL]:
+    'set ssl.clientAuth=need on the ZooKeeper servers, so that they can protect znodes for this tool’s certificate, or remove zookeeper.ssl.keystore.location to leave the znodes open',
+}
+
+export function describeStored(store: ZooKeeperTopics, entity: StoredEntity, out: Output): Promise<void> {
+  return describe(store, entity, out).catch(explainRefusal)
+}
+
+export function alterStored(
   store: ZooKeeperTopics,
   entity: StoredEntity,
+  changes: Changes,
   out: Output,
 ): Promise<void> {
+  return alter(store, entity, changes, out).catch(explainRefusal)
+}
+
+function explainRefusal(error: unknown): never {
+  if (!(error instanceof ZooKeeperError)) throw error
+  const fix = fixes[error.code]
+  throw new ToolError(`ZooKeeper returned an error: ${error.message}${fix ? `. Fix: ${fix}` : ''}`)
+}
+
+async function describe(store: ZooKeeperTopics, entity: StoredEntity, out: Output): Promise<void> {
   const { type, name } = entity
   if (type === 'brokers') await refuseIfRunning(store, entity)
   for (const znode of name === undefined ? await store.configuredEntities(type) : [znodeOf(name)]) {
@@ -37,7 +60,7 @@ export async function describeStored(
   }
 }
 
-export async function alterStored(
+async function alter(
   store: ZooKeeperTopics,
   entity: StoredEntity,
   changes: Changes,
@@ -49,6 +72,7 @@ export async function alterStored(
   const present = await store.config(type, znodeOf(name))
   const unset = changes.deleted.filter(key => !Object.hasOwn(present, key))
   if (unset.length > 0) throw new UsageError(`Invalid config(s): ${unset.join(',')}`)
+  await store.protectForCertificate()
   await store.alterEntity(type, znodeOf(name), added, changes.deleted)
   out.result({ updated: titleOf(entity) }, `Completed updating config for entity: ${titleOf(entity)}.\n`)
 }

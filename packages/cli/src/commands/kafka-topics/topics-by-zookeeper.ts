@@ -44,9 +44,9 @@ export class ZooKeeperTopics {
   readonly #zk: ZooKeeper
   /**
    * Whether new znodes get ACLs that protect them for the authenticated user. Brokers set the same kind of
-   * ACLs if zookeeper.set.acl is enabled. Apache's tools set these ACLs whenever the tools authenticate.
+   * ACLs if zookeeper.set.acl is enabled. Apache's tools set these ACLs whenever the tools use SASL.
    */
-  readonly #isSecure: boolean
+  #isSecure: boolean
 
   readonly #connect: string
   readonly #access: ClientAccess
@@ -77,6 +77,11 @@ export class ZooKeeperTopics {
       throw new ToolError(`Could not connect to ZooKeeper at ${connect}: ${(error as Error).message}`)
     }
     return new ZooKeeperTopics(zk, connect, access)
+  }
+
+  /** Protects new znodes for a client certificate too, as Apache's kafka-configs does, but not its kafka-topics. */
+  async protectForCertificate(): Promise<void> {
+    this.#isSecure ||= typeof (await this.#access.tls?.())?.key === 'string'
   }
 
   close(): Promise<void> {
