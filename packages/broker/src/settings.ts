@@ -21,7 +21,7 @@ import { refuseContradictions } from './settings/contradictions.ts'
 import { checkGroupNumbers } from './settings/group-settings.ts'
 import { type BrokerValues, brokerKeys } from './settings/keys.ts'
 import { embeddedConnect, withoutKraft } from './settings/kraft.ts'
-import { listenerKeyWarnings } from './settings/listener-keys.ts'
+import { clientAuthWarnings, listenerKeyWarnings } from './settings/listener-keys.ts'
 import {
   controlPlaneListener,
   interBrokerListener,
@@ -239,6 +239,7 @@ export function checkSettings(
       properties,
       listeners.map(({ name }) => name),
     ),
+    ...clientAuthWarnings(properties, listeners),
   )
   const interBroker = interBrokerListener(file, values, properties, listeners)
   const logDirs = readLogDirs(file, values, properties).map(({ path }) => path)

@@ -107,3 +107,24 @@ export function listenerKeyWarnings(
     return []
   })
 }
+
+/**
+ * Apache Kafka applies `ssl.client.auth` to a SASL_SSL listener only with the listener's prefix (KIP-684). We
+ * apply it in any case, so that no client gets in without a certificate that the operator has asked for. Returns
+ * a warning for each listener that therefore refuses clients whom Apache Kafka admits.
+ */
+export function clientAuthWarnings(
+  properties: ReadonlyMap<string, Property>,
+  listeners: readonly { name: string; securityProtocol: string }[],
+): string[] {
+  const general = properties.get('ssl.client.auth')
+  if (general === undefined || !/^(required|requested)$/i.test(general.value.trim())) return []
+  const value = general.value.trim()
+  return listeners.flatMap(({ name, securityProtocol }) => {
+    const own = `listener.name.${name.toLowerCase()}.ssl.client.auth`
+    if (securityProtocol !== 'SASL_SSL' || properties.has(own)) return []
+    return [
+      `${general.where}: ssl.client.auth=${value} also applies to the SASL_SSL listener ${name}, unlike in Apache Kafka. Fix: set ${own}=none to admit its clients without a certificate, or ${own}=${value} to keep the check`,
+    ]
+  })
+}

@@ -62,3 +62,14 @@ test('a reference that another broker has stored in ZooKeeper does not become a 
   )
   assert.equal(settings.stored.own.get(key), undefined)
 })
+
+test('ssl.client.auth without a prefix causes a warning only where it differs from Apache Kafka', () => {
+  const listeners = 'listeners=PLAINTEXT://a:1,SSL://a:2,SASL_SSL://a:3'
+  assert.match(
+    read(listeners, 'ssl.client.auth=required').warnings.join('\n'),
+    /^file:3: .* listener SASL_SSL, .* set listener.name.sasl_ssl.ssl.client.auth=none .*$/,
+  )
+  const decided = 'listener.name.sasl_ssl.ssl.client.auth=required'
+  assert.deepEqual(read(listeners, 'ssl.client.auth=required', decided).warnings, [])
+  assert.deepEqual(read(listeners, 'ssl.client.auth=none').warnings, [])
+})
