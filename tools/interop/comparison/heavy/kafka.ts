@@ -33,7 +33,12 @@ async function populate({ open, openController }: KafkaCluster): Promise<void> {
   const shape = { numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }
   for (const first of range(10)) {
     const topics = topicNames.slice(first * 100, first * 100 + 100).map(name => ({ name, ...shape }))
-    await controller.ask(createTopics, 5, { topics, timeoutMs: 120_000 })
+    // Apache's brokers hide a topic as soon as its deletion begins, but refuse its name until the deletion has ended.
+    const isCreated = async () => {
+      const answer = await controller.ask(createTopics, 5, { topics, timeoutMs: 120_000 })
+      return answer.topics.every(({ errorMessage }) => !errorMessage?.includes('marked for deletion'))
+    }
+    await until(isCreated, () => 'the topics of the last run are still being deleted', 600_000)
   }
   await until(
     async () => (await countTopics(connection)) === topicNames.length,
