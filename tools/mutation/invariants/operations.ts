@@ -1,6 +1,14 @@
 import type { Breaches } from './breach.ts'
 
 export const operations: Breaches = {
+  'cli/src/container/tasks/resize-ensemble.ts': [
+    {
+      right: 'await this.#members.problemWith(id, joinTimeoutMs)',
+      wrong: 'null',
+      test: 'cli/test/ensemble-growth.unit.test.ts',
+      title: 'a new server that does not get the data never votes',
+    },
+  ],
   'cli/src/tool/short-name.ts': [
     {
       right: 'yieldsAbbreviations: true',
