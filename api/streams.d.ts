@@ -135,6 +135,7 @@ export interface Contents {
     readonly layout?: string;
     readonly statistic?: StatisticName | undefined;
     readonly knowsMatches?: boolean;
+    readonly isOnlyAtStart?: boolean;
 }
 export interface DescribedStep {
     readonly name: string;

@@ -82,7 +82,7 @@ test('uncommitted changes are refused, because no commit would describe the run'
 })
 
 test('the table of this project has a row for each part', { skip }, () => {
-  const names = execFileSync('.ci/run', ['--parts'], { encoding: 'utf8' }).trim().split('\n')
+  const names = execFileSync(resolve('.ci/run'), ['--parts'], { encoding: 'utf8' }).trim().split('\n')
   const table = readFileSync('.ci/parts.md', 'utf8')
   const rows = (text: string) => text.split('\n').sort()
   assert.deepEqual(rows(table), rows(tableOf(rowsIn(table, names))))

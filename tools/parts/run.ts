@@ -1,13 +1,15 @@
 // `npm run parts`: runs the long checks that are most overdue, and keeps their results in `.ci/parts.md`.
 import { execFileSync, spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { fetchPeer, whatIs } from '../interop/peers.ts'
 import { peersOf, scenarios } from '../interop/scenarios.ts'
 import { dueParts, type Row, rowsIn, tableOf } from './table.ts'
 
 const tableFile = '.ci/parts.md'
-const parts = outputOf('.ci/run', '--parts').split('\n')
+const checks = resolve('.ci/run')
+const parts = outputOf(checks, '--parts').split('\n')
 
 const program = new Command('npm run parts --')
   .description(
@@ -48,7 +50,7 @@ async function run({ part, minutes }: Row): Promise<Row> {
   const missing = await missingPrerequisitesOf(part)
   if (missing.length > 0) return { part, commit, result: `needs ${missing.join('; ')}`, minutes }
   const startedMs = performance.now()
-  const { status, signal } = spawnSync('.ci/run', ['--part', part], { stdio: 'inherit' })
+  const { status, signal } = spawnSync(checks, ['--part', part], { stdio: 'inherit' })
   if (signal !== null) program.error(`${part} was interrupted by ${signal}, so its row stays as it was.`)
   const result = status === 0 ? 'passed' : 'failed'
   return { part, commit, result, minutes: Math.ceil((performance.now() - startedMs) / 60_000) }
