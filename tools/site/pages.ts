@@ -40,6 +40,8 @@ export function pageForSite(page: string, markdown: string, allPages: readonly s
     if (path === undefined) return whole
     const target = posix.join(posix.dirname(page), path)
     const readme = posix.join(target, 'README.md')
+    // VitePress builds no page in a hidden folder.
+    if (/^\.\w/.test(target)) return text
     if (target.endsWith('.md')) return `[${text}](/${pathOnSite(target)}${anchor})`
     if (allPages.includes(readme)) return `[${text}](/${pathOnSite(readme)}${anchor})`
     return text

@@ -25,3 +25,7 @@ test('the sidebar has a section for each heading of the index', () => {
     { text: 'Project', collapsed: false, items: [{ text: 'Changes', link: '/CHANGELOG.md' }] },
   ])
 })
+
+test('a link to a page in a hidden folder becomes plain text', () => {
+  assert.equal(pageForSite('README.md', '[a table](.ci/parts.md)', ['.ci/parts.md']), 'a table')
+})
