@@ -37,6 +37,9 @@ const miniSearch = {
       // The Kubernetes guide repeats many tasks. The general guide comes first, unless the reader asks for
       // Kubernetes.
       if (id.includes('/guides/kubernetes')) return /^(kube|helm|chart|pod)/.test(term) ? 2 : 0.5
+      // The tables of settings contain almost every word. They come first only if the question asks for a default,
+      // or has a term that search-terms.ts marks with a dot: the name of a setting, or the word "setting".
+      if (/\/reference\/(client-)?settings/.test(id)) return /^(\.|default$)/.test(term) ? 3 : 0.3
       return /\/docs\/(guides|concepts|reference|tutorials)\//.test(id) ? 1 : 0.4
     },
   },

@@ -10,6 +10,7 @@ export const tokenize = (text: string): string[] => {
     .replace(/&#39;|’/g, "'")
     .replace(/&\w+;|'s\b|\b(org\.apache|javax?)(\.[a-z]+)+\./g, ' ')
     .replace(/\b(can't|won't|cannot)\b|n't\b/gi, ' not')
+    .replace(/\bset up\b/gi, ' ')
     .replace(/ZooKeeper/g, 'Zookeeper')
     .replace(/(?<=[a-z])Exception\b/g, '')
   const names = plain.match(/[\p{L}\p{N}]+([._][\p{L}\p{N}]+)*/gu) ?? []
@@ -17,7 +18,9 @@ export const tokenize = (text: string): string[] => {
     const parts = name.split(/[._]|(?<=[a-z])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z]{2})/)
     if (parts.length === 1) return parts
     // The search also matches prefixes. Without the leading dot, "log" would score again for every `log.*`.
-    return [name.includes('.') ? `.${name}` : parts.join(''), ...parts]
+    if (name.includes('.')) return [`.${name}`, ...parts]
+    // The dot also marks the names of settings, and those of ZooKeeper are in camel case.
+    return [parts.join(''), ...(/^[a-z]+[A-Z]/.test(name) ? [`.${name}`] : []), ...parts]
   })
 }
 
@@ -27,7 +30,7 @@ export const tokenize = (text: string): string[] => {
  */
 export const processTerm = (term: string, field?: string): string[] => {
   const fillers =
-    /^(an?|the|how|what|which|where|why|do|does|can|could|should|i|it|my|you|to|of|in|on|is|are|was|be|has|have|for|with|and|or|vs|this|that|there)$/
+    /^(an?|the|how|what|which|where|why|do|does|can|could|should|i|it|my|you|to|of|in|on|is|are|was|be|has|have|for|with|and|or|vs|this|that|there|as|set)$/
   const synonyms = [
     ['record', 'messag'],
     ['tls', 'ssl'],
@@ -36,6 +39,8 @@ export const processTerm = (term: string, field?: string): string[] => {
   ]
   const word = term.toLowerCase()
   if (fillers.test(word)) return []
+  // Like the name of a setting, this word gets a dot. Its stem would be the verb "set".
+  if (/^settings?$/.test(word)) return ['.setting']
   const stem = word
     .replace(/(?<=.{2})ie[sd]$/, 'y')
     .replace(/(?<=.{2}[^s])s$/, '')

@@ -55,6 +55,17 @@ const questions: Readonly<Record<string, RegExp>> = {
   'under-replicated partitions': /troubleshooting/,
   'endless rebalances': /troubleshooting/,
   'Kafka Connect': /connecting/,
+  'why does my server start as standalone': /troubleshooting/,
+  'set a quota on znodes': /guides\/znodes/,
+  'purge old snapshots': /guides\/disks/,
+  'enable four letter words': /guides\/metrics/,
+  'auto create topics': /guides\/topics/,
+  'set up TLS': /security|kafka-client/,
+  'set the retention': /guides\/topics/,
+  QuorumPeerMain: /coming-from-apache/,
+  'broker settings': /reference\/settings/,
+  'num.io.threads': /reference\/settings/,
+  snapCount: /reference\/settings/,
 }
 
 describe('the site of the manual', { skip: withoutBrowser || withoutSite }, () => {
