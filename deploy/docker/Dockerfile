@@ -1,7 +1,7 @@
 # Builds an image with all servers and tools. In the root of a clone:
 #   docker build --file deploy/docker/Dockerfile --tag vivarium .
 # BASE is a Debian with Node, npm and the user `node`, whose id is 1000.
-ARG BASE=node:26.10.0-slim
+ARG BASE=node:26.15.1-slim
 
 FROM $BASE AS build
 WORKDIR /source
