@@ -188,6 +188,7 @@ const withoutTypeCycles = [
   'kafka-client',
   'kafka-protocol',
   'kafkajs',
+  'monitor',
   'platform',
   'zab',
   'zookeeper-server',

@@ -8,31 +8,14 @@
  * - it has not been undone.
  */
 import type { ClientFailure, ClusterChange } from '../records/clients.ts'
+import { type Changes, keptMs } from './changes.ts'
 import type { Notes } from './rule.ts'
-import type { View } from './view.ts'
 
-type Changes = Pick<View, 'changes' | 'wallMs'>
 type Fits = (change: ClusterChange) => boolean
 
 /** The monitor can notice a change this much later than its effect. */
 const noticeMs = 20_000
 const hourMs = 3_600_000
-const keptMs = 24 * hourMs
-const maxKept = 500
-
-/** Adds the changes of a sample, which repeats the changes of the samples before it. */
-export function withChanges(
-  { changes, wallMs }: Changes,
-  reported: readonly ClusterChange[] = [],
-): ClusterChange[] {
-  const idOf = ({ ts, text }: ClusterChange) => `${ts} ${text}`
-  const reportedIds = new Set(reported.map(idOf))
-  // A reported change is never dropped, however old it is, because it may concern a client in trouble.
-  return [...changes.filter(change => !reportedIds.has(idOf(change))), ...reported]
-    .filter(({ ts }) => wallMs - ts < keptMs)
-    .slice(-maxKept)
-    .sort((a, b) => a.ts - b.ts)
-}
 
 export function notesAbout(change: ClusterChange | undefined): Notes {
   if (change === undefined) return {}

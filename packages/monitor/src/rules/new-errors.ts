@@ -1,5 +1,5 @@
 import type { LogRecord } from '../records.ts'
-import { statementsOf } from './log-patterns.ts'
+import { statementsOf } from './statements.ts'
 
 /** Maximum number of kinds that are tracked; the least recently seen are evicted. */
 const maxKinds = 1_000

@@ -8,38 +8,15 @@
  * - a queue of requests that never gets shorter, which is all that Apache's servers show.
  */
 import type { MetricsRecord } from '../records.ts'
-import { type Dictionary, dictionary } from './dictionary.ts'
+import type { Stalls } from './commit-progress.ts'
 import { counted, listed } from './rule.ts'
 import type { View } from './view.ts'
-
-export interface Stalls {
-  /** When a server's zxid was last seen to change. */
-  committedMs: number
-  /** For each server whose queue has not shrunk since then: its first sample with a waiting request. */
-  queues: Dictionary<{ ts: number; outstanding: number; sent: number }>
-}
 
 /** Ordinary writes take milliseconds. */
 const overdueMs = 3_000
 /** With fewer replies per second, reads are too rare to be in the queue at every sample. */
 const quietRepliesPerSecond = 100
 const minQueueSamplesMs = 8_000
-
-export function stallsFrom(saved?: Stalls): Stalls {
-  return { committedMs: saved?.committedMs ?? 0, queues: dictionary() }
-}
-
-export function followStalls(stalls: Stalls, record: MetricsRecord, before: MetricsRecord | undefined): void {
-  const { server, ts, values } = record
-  const { zxid_counter: zxid, outstanding_requests: outstanding = 0, packets_sent: sent = 0 } = values
-  if (zxid !== undefined && zxid !== before?.values.zxid_counter) {
-    stalls.committedMs = ts
-    stalls.queues = dictionary()
-  }
-  if (outstanding === 0 || outstanding < (before?.values.outstanding_requests ?? 0))
-    delete stalls.queues[server]
-  else stalls.queues[server] ??= { ts, outstanding, sent }
-}
 
 export const logStallOf = ({ values }: MetricsRecord): number => values.txn_log_stall_ms ?? 0
 

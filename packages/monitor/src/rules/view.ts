@@ -1,13 +1,13 @@
 import type { Activity } from '../records/activity.ts'
 import type { ClusterChange } from '../records/clients.ts'
 import type { BrokerStatus, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '../records.ts'
-import { withChanges } from './blame.ts'
+import { withChanges } from './changes.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
 import { countEntry, countRequests, type EventRates } from './event-rates.ts'
 import { type DiskHistory, followDisk } from './forecast.ts'
 import { forgetLists } from './group-lists.ts'
 import { type LogEvidence, noteBrokerEvents, noteServerEvents } from './log-evidence.ts'
-import { statementsOf } from './log-patterns.ts'
+import { statementsOf } from './statements.ts'
 import { type ErrorKinds, noteError, quotedError } from './new-errors.ts'
 import {
   followBroker,
@@ -18,7 +18,7 @@ import {
   presenceFrom,
 } from './presence.ts'
 import { noteRebalances, type Rebalance } from './rebalances.ts'
-import { followStalls, type Stalls, stallsFrom } from './stalls.ts'
+import { followStalls, type Stalls, stallsFrom } from './commit-progress.ts'
 import { disproves, isAftermath, type Suspension, stallCounters } from './suspension.ts'
 
 /** Maximum number of timestamps kept per kind of log event: more than any threshold needs. */
