@@ -3,65 +3,48 @@
  *
  * The report is the data of the virtual znode `/zookeeper/activity`, so every ZooKeeper client can read it, it
  * is protected by the client port's authentication, and Apache's servers simply answer that it does not exist.
- * `/zookeeper/activity/0x…` has only the session with that id.
+ * `/zookeeper/activity/0x…` has only the session with that id. A client may store a real znode at either path,
+ * as on Apache's servers. A reader gets past that znode by appending `/virtual-` and a random word.
  *
  * Invariants:
  * - Every table and every list is bounded, however many clients, sessions and znodes there are.
- * - The reader sees only paths that it could find by listing znodes. Any other path is cut off at the znode
- *   that it may not read.
+ * - The reader sees the figures of a path only if it could find that path by listing znodes, and read it.
+ *   Whatever happens on other paths counts only for the client's address.
+ * - The reader sees the id of a session only if `cons`, `dump` or the stat of a znode would tell it, too.
  * - Only a reader that has authenticated sees the names of users.
  */
 import type { Clock } from '@vivarium/platform'
-import { getOrInsert } from '@vivarium/platform/internal/base'
-import { type Acl, formatZxid, type Id, parentOf } from '@vivarium/zookeeper-protocol'
+import { keepNewest } from '@vivarium/platform/internal/base'
+import { errorCode, formatZxid, type Id } from '@vivarium/zookeeper-protocol'
 import type { Database } from '../storage/database.ts'
-import type { Paths, Watcher } from '../tree/watches.ts'
+import type { Applied } from '../tree/data-tree.ts'
+import type { Watcher } from '../tree/watches.ts'
 import { Census } from './census.ts'
-import { SessionEnds } from './session-ends.ts'
-import { leaders, type TopCounts } from './top-counts.ts'
-import { largeBytes, sizeOf, Traffic } from './traffic.ts'
+import { type Creation, Creators } from './creators.ts'
+import { type Connection, holdingsOf, Load, type Loads, measureLoads, rowsPerMeasure } from './loads.ts'
+import { Lockouts } from './lockouts.ts'
+import { type SessionEnd, SessionEnds } from './session-ends.ts'
+import { leaders } from './top-counts.ts'
+import { creations, largeBytes, ownComponents, sizeOf, Traffic } from './traffic.ts'
+import { type Reader, Visibility } from './visibility.ts'
 
 export const reportPath = '/zookeeper/activity'
-const activityPath = new RegExp(`^${reportPath}(?:/0x([\\da-f]{1,16}))?$`)
-const rowsPerMeasure = 25
-const maxSessions = 100
-/** The paths of watches and ephemeral znodes are estimated from this many connections, and paths of each. */
-const sampledConnections = 1_000
-const sampledPaths = 4
+const activityPath = new RegExp(`^${reportPath}(?:/0x([\\da-f]{1,16}))?(?:/virtual-[\\w-]+)?$`)
 const keptMs = 60 * 60_000
 const cachedMs = 250
-
-interface Connection extends Watcher {
-  readonly sessionId: bigint
-  readonly identities: readonly Id[]
-  readonly host: string
-}
+const baselineStepMs = 5 * 60_000
+/** The load of a server that has just started is not its usual load. */
+const warmUpMs = 60_000
+const maxReaders = 1_000
+/** The number of a session's ephemeral znodes that are searched for one that the reader may see. */
+const searchedInList = 4
+const searchedAlone = 1_000
+const brokerRegistration = /\/brokers\/ids\/\d+$/
 
 interface Connections {
   readonly connections: readonly Connection[]
   readonly role: unknown
 }
-
-export interface Reader {
-  readonly identities: readonly Id[]
-  mayRead(acl: readonly Acl[]): boolean
-}
-
-/** The load of a client or on a path. Requests, bytes and errors are per second. */
-class Load {
-  connections = 0
-  requests = 0
-  bytes = 0
-  errors = 0
-  watches = 0
-  ephemerals = 0
-  /** For a client, its main path; for a path, its main client. */
-  partner: string | null = null
-}
-
-const measures = (['requests', 'bytes', 'errors', 'watches', 'ephemerals', 'connections'] as const).map(
-  name => (entry: [string, Load]) => entry[1][name],
-)
 
 export class Activity {
   readonly traffic: Traffic
@@ -70,192 +53,228 @@ export class Activity {
   readonly #clock: Clock
   readonly #clients: Connections
   readonly #census: Census
-  #cached: { atMs: number; clients: [string, Load][]; paths: [string, Load][]; owners: Connection[] } | null =
-    null
+  readonly #creators: Creators
+  readonly #lockouts: Lockouts
+  /** Whether an allowed four-letter word lists the ids of all sessions anyway. */
+  readonly #areSessionsPublic: boolean
+  /** The sessions that have read the report. */
+  readonly #readers = new Set<bigint>()
+  /** The request rates of the applications within the last hour, the oldest first. */
+  #baselines: { atMs: number; requests: ReadonlyMap<string, number> }[] = []
+  #nextBaselineMs: number
+  #cached: (Loads & { atMs: number; survivors: Creation[] }) | null = null
 
-  constructor(database: Database, clock: Clock, clients: Connections) {
+  /** `words` are the allowed four-letter words; null: all. */
+  constructor(database: Database, clock: Clock, clients: Connections, words: ReadonlySet<string> | null) {
+    const { tree, commits } = database
     this.#database = database
     this.#clock = clock
     this.#clients = clients
-    this.traffic = new Traffic(database.tree, clock.monotonicMs())
+    this.#areSessionsPublic = words === null || words.has('cons') || words.has('dump')
+    this.#nextBaselineMs = clock.monotonicMs() + warmUpMs
+    this.traffic = new Traffic(tree, clock.monotonicMs())
     this.ends = new SessionEnds(database)
-    database.commits.onSessionEnding = header => this.ends.ending(header, clock.monotonicMs())
-    this.#census = new Census(database.tree, clock, () => clients.role)
+    commits.onSessionEnding = header => this.ends.ending(header, clock.monotonicMs())
+    this.#lockouts = new Lockouts(tree)
+    tree.onAclReplaced = (path, acl) => this.#lockouts.aclReplaced(path, acl, clock.monotonicMs())
+    this.#census = new Census(tree, clock, () => clients.role)
+    this.#creators = new Creators(tree)
+  }
+
+  /** Takes note of the znodes that a client's write has created. */
+  applied(client: string, code: number, { err, path, node, stat, parts }: Applied): void {
+    if (err !== errorCode.OK) return
+    if (parts !== null) for (const part of parts) this.applied(client, part.code, part)
+    else if (node !== null && creations.has(code)) this.#creators.created(path!, (stat ?? node).czxid, client)
+  }
+
+  /** Takes note of a denied request. An operator who browses the tree with the dashboard is not locked out. */
+  denied(
+    client: Omit<Connection, keyof Watcher>,
+    request: { code: number; path: string },
+    anySaslUser: string | null,
+  ): void {
+    if (!this.#readers.has(client.sessionId))
+      this.#lockouts.denied(client, request, anySaslUser, this.#clock.monotonicMs())
+  }
+
+  /** Whether a session belongs to a tool that reads this report, or to a Kafka broker. */
+  isOwn(sessionId: bigint): boolean {
+    if (this.#readers.has(sessionId)) return true
+    // A broker's other ephemeral znode is that of the controller.
+    const [first = '', second = ''] = this.#database.tree.ephemeralsOf(sessionId)
+    return brokerRegistration.test(first) || brokerRegistration.test(second)
   }
 
   /** Returns the data of a virtual znode as JSON; null if `path` is not one. */
   read(path: string, reader: Reader): Buffer | 'denied' | null {
     const found = activityPath.exec(path)
     if (found === null) return null
-    const { nodes } = this.#database.tree
-    if (!['/', '/zookeeper'].every(above => reader.mayRead(nodes.get(above)!.acl))) return 'denied'
+    const { tree } = this.#database
+    if (!['/', '/zookeeper'].every(above => reader.mayRead(tree.nodes.get(above)!.acl))) return 'denied'
+    this.#noteReader(reader.sessionId)
+    const visible = new Visibility(tree, reader)
     const id = found[1] === undefined ? null : BigInt.asIntN(64, BigInt(`0x${found[1]}`))
-    const report = id === null ? this.#report(reader) : { sessions: this.#sessionWith(id, reader) }
+    const report = id === null ? this.#report(visible) : { sessions: this.#sessionWith(id, visible) }
     const rounded = (_: string, value: unknown) =>
       typeof value === 'number' ? Math.round(value * 10) / 10 : value
     return Buffer.from(JSON.stringify(report, rounded))
   }
 
-  #report(reader: Reader) {
+  #noteReader(sessionId: bigint): void {
+    if (this.#readers.size >= maxReaders)
+      for (const id of this.#readers)
+        if (this.#database.sessions.get(id) === undefined) this.#readers.delete(id)
+    keepNewest(this.#readers.add(sessionId), maxReaders)
+  }
+
+  #report(visible: Visibility) {
     const nowMs = this.#clock.monotonicMs()
     if (this.#cached === null || nowMs - this.#cached.atMs >= cachedMs) this.#cached = this.#measure(nowMs)
-    const { clients, paths, owners } = this.#cached
-    const shown = (path: string) => this.#visiblePart(path, reader)
-    const creations = leaders(
-      [...this.traffic.creations.entries],
-      [([, { requests }]) => requests],
-      rowsPerMeasure,
-    )
+    const { clients, applications, paths, owners, survivors } = this.#cached
+    const clientRow = ([client, { partner, ...load }]: Loads['clients'][number]) => ({
+      client,
+      ...load,
+      path: partner !== null && visible.shows(partner) ? partner : null,
+    })
+    const earlier = this.#baselines[0]?.requests
+    const stopped = [...(earlier?.keys() ?? [])]
+      .filter(client => !applications.some(([other]) => other === client))
+      .map((client): [string, Load] => [client, new Load()])
+    const subtrees = this.#census.subtrees()
+    const isAllReadable = this.#census.isAllReadable(acl => visible.reader.mayRead(acl))
     return {
-      clients: clients.map(([client, { partner, ...load }]) => ({
-        client,
-        ...load,
-        path: partner && shown(partner),
+      clients: clients.map(clientRow),
+      applications: [...applications, ...stopped].map(entry => ({
+        ...clientRow(entry),
+        isOwn: entry[0] === ownComponents,
+        earlierRequests: earlier && (earlier.get(entry[0]) ?? 0),
       })),
-      paths: paths.map(([path, { partner, connections: _, ...load }]) => ({
-        path: shown(path),
-        ...load,
-        client: partner,
-      })),
-      sessions: owners.map(connection => this.#sessionOf(connection, reader)),
-      subtrees: this.#census.subtrees().filter(({ path }) => shown(path) === path),
-      creators: creations.map(([path, { partner, requests }]) => ({
-        path: shown(path),
-        client: partner,
-        znodes: requests,
-      })),
-      largeReplies: [...this.traffic.largeReplies].flatMap(([path, { size, atMs, ...reply }]) => {
-        const sizeNow = sizeOf(this.#database.tree, path, reply.isListing)
-        // A reply would have this size now, so that the monitor sees when the znode has been cleaned up.
-        const bytes = Math.round((reply.bytes * sizeNow) / size)
-        if (bytes >= largeBytes && nowMs - atMs < keptMs)
-          return { ...reply, path: shown(path), bytes, size: sizeNow }
-        this.traffic.largeReplies.delete(path)
-        return []
-      }),
+      paths: paths
+        .filter(([path]) => visible.shows(path))
+        .map(([path, { partner, connections: _, ...load }]) => ({ path, ...load, client: partner })),
+      sessions: owners.flatMap(connection => this.#sessionOf(connection, visible, searchedInList)),
+      // `getAllChildrenNumber` counts protected descendants, too, but no request tells their size.
+      subtrees: subtrees
+        .filter(({ path }) => visible.shows(path))
+        .map(({ publicBytes, bytes, ...subtree }) => ({
+          ...subtree,
+          bytes: isAllReadable ? bytes : publicBytes,
+        })),
+      creators: visibleCreations(survivors, visible),
+      largeReplies: this.#largeReplies(nowMs).filter(({ path }) => visible.shows(path)),
+      withheldReplies: this.#withheldReply(survivors, visible),
       ended: this.ends.latest
         .filter(({ atMs }) => nowMs - atMs < keptMs)
-        .map(({ id, path, atMs, ...end }) => ({
-          ...end,
-          id: idText(id),
-          path: path && shown(path),
-          siblingsNow: this.ends.siblingsOf(path),
-          agoMs: Math.round(nowMs - atMs),
-        })),
+        .map(end => this.#endOf(end, visible, nowMs)),
+      lockouts: this.#lockouts.current(nowMs).map(({ client, path, denials, firstMs, lastMs }) => ({
+        client,
+        path: visible.knownPartOf(path),
+        isBelow: visible.knownPartOf(path) !== path,
+        denials,
+        sinceMs: Math.round(nowMs - firstMs),
+        agoMs: Math.round(nowMs - lastMs),
+      })),
     }
   }
 
   #measure(atMs: number) {
-    const clients = new Map<string, Load>()
-    const paths = new Map<string, Load>()
-    const { windows, seconds } = this.traffic.recent(atMs)
-    for (const window of windows) {
-      addRates(clients, window.clients, seconds)
-      addRates(paths, window.paths, seconds)
+    const recent = this.traffic.recent(atMs)
+    const loads = measureLoads(this.#database, recent, this.#clients.connections, id => this.isOwn(id))
+    this.#baselines = this.#baselines.filter(baseline => atMs - baseline.atMs < keptMs)
+    if (atMs >= this.#nextBaselineMs) {
+      this.#nextBaselineMs = atMs + baselineStepMs
+      const requests = new Map(loads.applications.map(([client, load]) => [client, load.requests]))
+      this.#baselines.push({ atMs, requests })
     }
-    const { connections } = this.#clients
-    const step = Math.ceil(connections.length / sampledConnections)
-    const holdings = new Map<Connection, number>()
-    for (const [index, connection] of connections.entries()) {
-      const load = getOrInsert(clients, connection.host, () => new Load())
-      load.connections++
-      if (connection.sessionId === 0n) continue
-      let total = 0
-      for (const [kind, held] of this.#holdingsOf(connection)) {
-        load[kind] += held.size
-        total += held.size
-        if (held.size > sampledConnections) addHeld(paths, kind, held, connection.host, 1)
-        else if (index % step === 0) addHeld(paths, kind, held, connection.host, step)
-      }
-      holdings.set(connection, total)
-    }
+    this.ends.findSuccessors()
+    return { ...loads, atMs, survivors: this.#creators.survivors() }
+  }
+
+  #largeReplies(nowMs: number) {
+    return [...this.traffic.largeReplies].flatMap(([path, { size, atMs, ...reply }]) => {
+      const sizeNow = sizeOf(this.#database.tree, path, reply.isListing)
+      // A reply would have this size now, so that the monitor sees when the znode has been cleaned up.
+      const bytes = Math.round((reply.bytes * sizeNow) / size)
+      if (bytes >= largeBytes && nowMs - atMs < keptMs) return { ...reply, path, bytes, size: sizeNow }
+      this.traffic.largeReplies.delete(path)
+      return []
+    })
+  }
+
+  /** Admits that the largest reply was about a protected znode, until that znode has lost half its size. */
+  #withheldReply(survivors: readonly Creation[], visible: Visibility): { creator: string | null }[] {
+    if (this.traffic.largestReply === null) return []
+    const { path, isListing, size } = this.traffic.largestReply
+    const sizeNow = sizeOf(this.#database.tree, path, isListing)
+    if (visible.shows(path) || 2 * sizeNow < size) return []
+    const most = survivors.find(row => isListing && row.path === path && 2 * row.children > sizeNow)
+    return [{ creator: most?.client ?? null }]
+  }
+
+  #endOf(end: SessionEnd, visible: Visibility, nowMs: number) {
+    const { client, isExpired, timeoutMs, ephemerals, path, successor } = end
+    const isShown = path !== null && visible.knownPartOf(path) === path
+    const isIdKnown = this.#areSessionsPublic || (isShown && visible.reader.mayRead(end.acl))
     return {
-      atMs,
-      clients: leaders([...clients], measures, rowsPerMeasure),
-      paths: leaders([...paths], measures, rowsPerMeasure),
-      owners: leaders([...holdings.keys()], [connection => 1 + holdings.get(connection)!], maxSessions),
+      id: isIdKnown ? idText(end.id) : `ended at zxid 0x${formatZxid(end.zxid)}`,
+      client,
+      isExpired,
+      timeoutMs,
+      ephemerals,
+      path: isShown ? path : null,
+      siblings: isShown ? end.siblings : 0,
+      siblingsNow: isShown ? this.ends.siblingsOf(path) : 0,
+      ...(successor && { replaced: successor.ctimeMs <= end.endedAtMs ? 'before' : 'after' }),
+      agoMs: Math.round(nowMs - end.atMs),
     }
   }
 
-  #holdingsOf(connection: Connection): ['watches' | 'ephemerals', Paths][] {
-    const { tree, watches } = this.#database
-    return [
-      ['ephemerals', tree.ephemeralsOf(connection.sessionId)],
-      ['watches', watches.data.pathsOf(connection)],
-      ['watches', watches.children.pathsOf(connection)],
-    ]
-  }
-
-  #sessionWith(id: bigint, reader: Reader) {
+  #sessionWith(id: bigint, visible: Visibility) {
     const connected = this.#clients.connections.filter(({ sessionId }) => sessionId === id && id !== 0n)
     const host = this.ends.lastClientOf(id)
     if (connected.length > 0 || host === null)
-      return connected.map(connection => this.#sessionOf(connection, reader))
+      return connected.flatMap(connection => this.#sessionOf(connection, visible, searchedAlone))
+    const lost = { sessionId: id, host, identities: [], notify() {} }
+    return this.#sessionOf(lost, visible, searchedAlone).map(session => ({ ...session, isConnected: false }))
+  }
+
+  /** Returns no row if the reader is not entitled to the session's id. */
+  #sessionOf(connection: Connection, visible: Visibility, maxSearched: number) {
+    const [ephemerals, data, children] = holdingsOf(this.#database, connection).map(([, held]) => held)
+    const searched = ephemerals!.keys().take(maxSearched)
+    const path = searched.find(candidate => visible.shows(candidate)) ?? null
+    const { reader } = visible
+    if (path === null && !this.#areSessionsPublic && connection.sessionId !== reader.sessionId) return []
     return [
       {
-        ...this.#sessionOf({ sessionId: id, host, identities: [], notify() {} }, reader),
-        isConnected: false,
+        id: idText(connection.sessionId),
+        client: connection.host,
+        user: userOf(reader) === null ? null : userOf(connection),
+        ephemerals: ephemerals!.size,
+        watches: data!.size + children!.size,
+        path,
       },
     ]
-  }
-
-  #sessionOf(connection: Connection, reader: Reader) {
-    const [ephemerals, data, children] = this.#holdingsOf(connection).map(([, held]) => held)
-    const [path] = ephemerals!.keys()
-    return {
-      id: idText(connection.sessionId),
-      client: connection.host,
-      user: userOf(reader) === null ? null : userOf(connection),
-      ephemerals: ephemerals!.size,
-      watches: data!.size + children!.size,
-      path: path === undefined ? null : this.#visiblePart(path, reader),
-    }
-  }
-
-  #visiblePart(path: string, reader: Reader): string {
-    for (let end = path.indexOf('/', 1); end > 0; end = path.indexOf('/', end + 1)) {
-      const above = path.slice(0, end)
-      const node = this.#database.tree.nodes.get(above)
-      // The ACL of a deleted znode is unknown.
-      if (node === undefined || !reader.mayRead(node.acl)) return above
-    }
-    return path
   }
 }
 
 const idText = (id: bigint) => `0x${formatZxid(id)}`
 
-function userOf({ identities }: Pick<Reader, 'identities'>): string | null {
+function userOf({ identities }: { identities: readonly Id[] }): string | null {
   const login = identities.find(({ scheme }) => scheme !== 'ip')
   // A digest identity ends with the hash of the password.
   return (login?.scheme === 'digest' ? login.id?.split(':', 1)[0] : login?.id) ?? null
 }
 
-function addRates(loads: Map<string, Load>, counted: TopCounts, seconds: number): void {
-  for (const [key, { requests, bytes, errors, partner }] of counted.entries) {
-    const load = getOrInsert(loads, key, () => new Load())
-    if (requests / seconds >= load.requests) load.partner = partner || null
-    load.requests += requests / seconds
-    load.bytes += bytes / seconds
-    load.errors += errors / seconds
+/** The znodes below protected paths count for the root, where they tell only how many each address has. */
+function visibleCreations(survivors: readonly Creation[], visible: Visibility): Creation[] {
+  const shown: Creation[] = []
+  const hidden = new Map<string, number>()
+  for (const row of survivors) {
+    if (!visible.shows(row.path)) hidden.set(row.client, (hidden.get(row.client) ?? 0) + row.znodes)
+    else shown.push(row)
   }
-}
-
-/** Ephemeral znodes count for their parents, and so do the watches of a client that has many. */
-function addHeld(
-  paths: Map<string, Load>,
-  kind: 'watches' | 'ephemerals',
-  held: Paths,
-  client: string,
-  weight: number,
-): void {
-  const isMany = held.size > sampledConnections
-  const count = Math.min(held.size, isMany ? sampledConnections / 10 : sampledPaths)
-  for (const path of held.keys().take(count)) {
-    const isFolded = kind === 'ephemerals' || held.size > sampledPaths
-    const load = getOrInsert(paths, isFolded ? (parentOf(path) ?? '/') : path, () => new Load())
-    load[kind] += (weight * held.size) / count
-    if (isMany) load.partner = client
-    else load.partner ??= client
-  }
+  for (const [client, znodes] of hidden) shown.push({ path: '/', client, znodes, children: 0, bytes: 0 })
+  return leaders(shown, [row => row.znodes, row => row.bytes], rowsPerMeasure)
 }

@@ -6,6 +6,8 @@
  * without the subtrees below it that are already listed. So the list names `/app/locks`, and not `/app` too.
  */
 import type { Clock } from '@vivarium/platform'
+import { type Acl, permission } from '@vivarium/zookeeper-protocol'
+import { isAllowed } from '../access/acl.ts'
 import type { DataTree } from '../tree/data-tree.ts'
 import type { Znode } from '../tree/znodes/znode.ts'
 
@@ -13,6 +15,8 @@ export interface Subtree {
   path: string
   znodes: number
   bytes: number
+  /** The part of `bytes` that everybody can find and read. */
+  publicBytes: number
   /** The change of `znodes` since the oldest walk of the last hour. */
   growth: number
 }
@@ -25,6 +29,7 @@ const intervalMsPerZnode = 0.2
 const minShare = 0.02
 const baselineStepMs = 10 * 60_000
 const baselineAgeMs = 60 * 60_000
+const maxProtectingAcls = 64
 
 interface Open {
   readonly path: string
@@ -32,6 +37,8 @@ interface Open {
   readonly prefix: string
   znodes: number
   bytes: number
+  readonly isPublic: boolean
+  publicBytes: number
   unlistedZnodes: number
   unlistedBytes: number
 }
@@ -41,6 +48,8 @@ export class Census {
   readonly #clock: Clock
   readonly #role: () => unknown
   #subtrees: Subtree[] = []
+  /** The ACLs that keep somebody from reading a znode, as of the last walk. */
+  #protectingAcls: (readonly Acl[])[] = []
   #baselines: { atMs: number; znodes: ReadonlyMap<string, number> }[] = []
   #dueMs = Number.NEGATIVE_INFINITY
   #isWalking = false
@@ -61,6 +70,11 @@ export class Census {
     return this.#subtrees
   }
 
+  /** Whether a reader may read every znode of the last walk. With too many different ACLs, nobody counts as such. */
+  isAllReadable(mayRead: (acl: readonly Acl[]) => boolean): boolean {
+    return this.#protectingAcls.length < maxProtectingAcls && this.#protectingAcls.every(mayRead)
+  }
+
   #continue(walk: Generator<void, void>, role: unknown): void {
     const { done } = this.#role() === role ? walk.next() : walk.return()
     if (done) this.#isWalking = false
@@ -73,26 +87,31 @@ export class Census {
     const minBytes = Math.max(4096, dataSizeBytes * minShare)
     const found: Omit<Subtree, 'growth'>[] = []
     const ancestors: Open[] = []
+    const protectingAcls = new Map<number, readonly Acl[]>()
     const leave = () => {
-      const { path, znodes, bytes, unlistedZnodes, unlistedBytes } = ancestors.pop()!
+      const { path, znodes, bytes, publicBytes, unlistedZnodes, unlistedBytes } = ancestors.pop()!
       const isListed = unlistedZnodes >= minZnodes || unlistedBytes >= minBytes
-      if (isListed) found.push({ path, znodes, bytes })
+      if (isListed) found.push({ path, znodes, bytes, publicBytes })
       const parent = ancestors.at(-1)
       if (parent === undefined) return
       parent.znodes += znodes
       parent.bytes += bytes
+      parent.publicBytes += publicBytes
       if (isListed) return
       parent.unlistedZnodes += unlistedZnodes
       parent.unlistedBytes += unlistedBytes
     }
     let count = 0
     for (const node of nodes) {
-      const entered = enter(node)
-      while (ancestors.length > 0 && !entered.path.startsWith(ancestors.at(-1)!.prefix)) leave()
-      ancestors.push(entered)
+      const { path, acl } = node
+      while (ancestors.length > 0 && !path.startsWith(ancestors.at(-1)!.prefix)) leave()
+      const isOpen = isAllowed(acl, permission.READ, [], null)
+      if (!isOpen && protectingAcls.size < maxProtectingAcls) protectingAcls.set(node.aclKey, acl)
+      ancestors.push(enter(path, node, isOpen && (ancestors.at(-1)?.isPublic ?? true)))
       if (++count % znodesPerSlice === 0) yield
     }
     while (ancestors.length > 0) leave()
+    this.#protectingAcls = [...protectingAcls.values()]
     this.#finish(found)
   }
 
@@ -119,7 +138,16 @@ export class Census {
 
 const prefixOf = (path: string) => (path === '/' ? path : `${path}/`)
 
-function enter({ path, pathBytes, dataLength }: Znode): Open {
+function enter(path: string, { pathBytes, dataLength }: Znode, isPublic: boolean): Open {
   const bytes = pathBytes + Math.max(0, dataLength)
-  return { path, prefix: prefixOf(path), znodes: 1, bytes, unlistedZnodes: 1, unlistedBytes: bytes }
+  return {
+    path,
+    prefix: prefixOf(path),
+    znodes: 1,
+    bytes,
+    isPublic,
+    publicBytes: isPublic ? bytes : 0,
+    unlistedZnodes: 1,
+    unlistedBytes: bytes,
+  }
 }

@@ -1,9 +1,11 @@
 import { keepNewest } from '@vivarium/platform/internal/base'
-import { parentOf, type TxnHeader } from '@vivarium/zookeeper-protocol'
+import { type Acl, parentOf, type TxnHeader } from '@vivarium/zookeeper-protocol'
 import type { Database } from '../storage/database.ts'
 
 export interface SessionEnd {
   id: bigint
+  /** The zxid of the end, which is the same on all servers. */
+  zxid: bigint
   /** Known only to the server to which the client was connected. */
   client: string | null
   isExpired: boolean
@@ -12,12 +14,23 @@ export interface SessionEnd {
   /** Its oldest ephemeral znode, and the number of children that this znode's parent had. */
   path: string | null
   siblings: number
+  /** The ACL of that znode. */
+  acl: readonly Acl[]
   atMs: number
+  /** Wall times, from the leader's clock. A sibling that was created after `successorAfterMs` can replace the znode. */
+  endedAtMs: number
+  successorAfterMs: number
+  /** The ephemeral sibling that has taken the znode's place. */
+  successor: { path: string; czxid: bigint; ctimeMs: number } | null
 }
 
 const maxClients = 50_000
 const maxLosses = 200
 const maxOthers = 50
+/** A deployment may start an instance this long before it kills the old instance. */
+const overlapMs = 2 * 60_000
+/** One search for successors looks at no more znodes than this, so that it does not delay clients. */
+const maxSearched = 10_000
 
 /** Remembers the latest sessions that have expired, or have taken ephemeral znodes with them. */
 export class SessionEnds {
@@ -47,7 +60,7 @@ export class SessionEnds {
   }
 
   /** Call before a closeSession transaction is applied. */
-  ending({ clientId: id, cxid }: TxnHeader, atMs: number): void {
+  ending({ clientId: id, cxid, zxid, time }: TxnHeader, atMs: number): void {
     const { tree, sessions } = this.#database
     const client = this.lastClientOf(id)
     this.#clients.delete(id)
@@ -59,8 +72,48 @@ export class SessionEnds {
     const timeoutMs = sessions.get(id) ?? 0
     const siblings = this.siblingsOf(path)
     const list = !isExpired ? this.#closed : paths.size > 0 ? this.#losses : this.#expired
-    list.add({ id, client, isExpired, timeoutMs, ephemerals: paths.size, path, siblings, atMs })
+    const { acl = [], ctimeMs = 0 } = (path === null ? undefined : tree.nodes.get(path)) ?? {}
+    const endedAtMs = Number(time)
+    const lastHeardMs = endedAtMs - timeoutMs
+    // Instances that were started together are peers. A successor is nearer to the znode's end than to its start.
+    const successorAfterMs = Math.max(lastHeardMs - overlapMs, (ctimeMs + lastHeardMs) / 2, ctimeMs)
+    list.add({
+      id,
+      zxid,
+      client,
+      isExpired,
+      timeoutMs,
+      ephemerals: paths.size,
+      path,
+      siblings,
+      acl,
+      atMs,
+      endedAtMs,
+      successorAfterMs,
+      successor: null,
+    })
     keepNewest(list, list === this.#losses ? maxLosses : maxOthers)
+  }
+
+  /** Finds the znodes with which applications have registered again. Each replaces one expired znode. */
+  findSuccessors(): void {
+    const { nodes } = this.#database.tree
+    let budget = maxSearched
+    for (const [folder, losses] of Map.groupBy(this.#losses, ({ path }) => parentOf(path!) ?? '/')) {
+      const unreplaced = losses.filter(({ successor }) => successor === null)
+      const parent = nodes.get(folder)
+      if (unreplaced.length === 0 || parent === undefined || parent.childCount > budget) continue
+      budget -= parent.childCount
+      const taken = new Set(losses.map(({ successor }) => `${successor?.czxid} ${successor?.path}`))
+      const earliestMs = Math.min(...unreplaced.map(({ successorAfterMs }) => successorAfterMs))
+      const candidates = [...nodes.childrenOf(parent)]
+        .filter(({ ctimeMs, ephemeralOwner }) => ctimeMs > earliestMs && ephemeralOwner !== 0n)
+        .map(({ path, czxid, ctimeMs }) => ({ path, czxid, ctimeMs }))
+        .filter(({ path, czxid }) => !taken.has(`${czxid} ${path}`))
+        .sort((a, b) => b.ctimeMs - a.ctimeMs)
+      for (const loss of unreplaced.sort((a, b) => b.successorAfterMs - a.successorAfterMs))
+        if ((candidates[0]?.ctimeMs ?? 0) > loss.successorAfterMs) loss.successor = candidates.shift()!
+    }
   }
 
   siblingsOf(path: string | null): number {

@@ -3,18 +3,26 @@ export class Counts {
   requests = 0
   bytes = 0
   errors = 0
-  /** For a path, its main client; for a client, its main path. Exact if that party has a majority. */
-  partner = ''
+  #candidate = ''
   #lead = 0
+  /** The requests of the candidate since it became the candidate, which is a lower bound on its requests. */
+  #proven = 0
+
+  /** For a path, the client with most of its requests, and the other way round; null if there is none. */
+  get partner(): string | null {
+    return 2 * this.#proven > this.requests ? this.#candidate : null
+  }
 
   /** Follows the majority in constant space (Boyer and Moore, "MJRTY", 1981). */
   add(partner: string, requests: number, bytes: number, errors: number): void {
     this.requests += requests
     this.bytes += bytes
     this.errors += errors
-    this.#lead += partner === this.partner ? requests : -requests
+    if (partner === this.#candidate) this.#proven += requests
+    this.#lead += partner === this.#candidate ? requests : -requests
     if (this.#lead >= 0) return
-    this.partner = partner
+    this.#candidate = partner
+    this.#proven = requests
     this.#lead = -this.#lead
   }
 }

@@ -18,8 +18,10 @@ export const largeBytes: number = 64 * 1024
 const maxLargeReplies = 20
 const maxPathBytes = 500
 const multiHeaderBytes = 9
+/** Stands for the monitor, the dashboard, `vivarium top` and Kafka's brokers, whatever their addresses. */
+export const ownComponents = ''
 
-const creations: ReadonlySet<number> = new Set([
+export const creations: ReadonlySet<number> = new Set([
   opCode.create,
   opCode.create2,
   opCode.createContainer,
@@ -48,6 +50,8 @@ const withPath: ReadonlySet<number> = new Set([
 interface Window {
   readonly startMs: number
   readonly clients: TopCounts
+  /** Like `clients`, but the requests of the cluster's own components count for `ownComponents`. */
+  readonly applications: TopCounts
   readonly paths: TopCounts
   requests: number
 }
@@ -64,6 +68,7 @@ export interface LargeReply {
 /** An answered request, whose record is in `bytes` from `at` to `end`. */
 export interface Exchange {
   readonly client: string
+  readonly isOwn?: boolean
   readonly code: number
   readonly bytes: Buffer
   readonly at: number
@@ -74,9 +79,9 @@ export interface Exchange {
 }
 
 export class Traffic {
-  /** The creations below each znode since the server started. */
-  readonly creations: TopCounts = new TopCounts()
   readonly largeReplies: Map<string, LargeReply> = new Map()
+  /** The largest reply since the start, whose size the metric `max_client_response_size` tells. */
+  largestReply: (LargeReply & { path: string }) | null = null
   readonly #tree: DataTree
   #current: Window
   #previous: Window | null = null
@@ -104,12 +109,14 @@ export class Traffic {
     // The names of created, deleted and sequential znodes rarely repeat, so these count for their parent.
     const isRare = isCreation || named?.code === opCode.delete || /\d{10}$/.test(named?.path ?? '')
     const path = named === null ? '' : isRare ? (parentOf(named.path) ?? '/') : named.path
-    const isError = err !== errorCode.OK && !(code === opCode.exists && err === errorCode.NONODE)
+    const isError = err !== errorCode.OK && !isExpected(named?.code ?? code, err)
     const bytes = weight * (end - at + replyBytes)
     this.#current.clients.of(client).add(path, weight, bytes, isError ? weight : 0)
+    this.#current.applications
+      .of(exchange.isOwn ? ownComponents : client)
+      .add(path, weight, bytes, isError ? weight : 0)
     if (named === null) return
     this.#current.paths.of(path).add(client, weight, bytes, isError ? weight : 0)
-    if (isCreation && !isError) this.creations.of(path).add(client, weight, bytes, 0)
     if (replyBytes >= largeBytes) this.#noteLargeReply(named.path, listings.has(named.code), exchange)
   }
 
@@ -145,10 +152,17 @@ export class Traffic {
     if (size === 0 || (!isListing && 2 * size < replyBytes)) return
     const reply = { client, isListing, bytes: replyBytes, size, atMs: receivedMs }
     this.largeReplies.set(path, reply)
+    if (replyBytes >= (this.largestReply?.bytes ?? 0)) this.largestReply = { ...reply, path }
     if (this.largeReplies.size <= maxLargeReplies) return
     const [smallest] = [...this.largeReplies].reduce((a, b) => (a[1].bytes <= b[1].bytes ? a : b))
     this.largeReplies.delete(smallest)
   }
+}
+
+/** Whether an error merely answers a question: is this znode there, or does it still have to be created? */
+function isExpected(code: number, err: number): boolean {
+  if (err === errorCode.NODEEXISTS) return creations.has(code)
+  return err === errorCode.NONODE && (code === opCode.exists || code === opCode.getData || listings.has(code))
 }
 
 export function sizeOf(tree: DataTree, path: string, isListing: boolean): number {
@@ -157,7 +171,13 @@ export function sizeOf(tree: DataTree, path: string, isListing: boolean): number
 }
 
 function windowFrom(startMs: number): Window {
-  return { startMs, clients: new TopCounts(), paths: new TopCounts(), requests: 0 }
+  return {
+    startMs,
+    clients: new TopCounts(),
+    applications: new TopCounts(),
+    paths: new TopCounts(),
+    requests: 0,
+  }
 }
 
 /** Returns the operation and the path of a request, or of the first part of a multi. */

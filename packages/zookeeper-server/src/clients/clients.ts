@@ -88,7 +88,7 @@ export class Clients implements ConnectionHost {
     this.watches = database.watches
     this.whenTreeIsWhole = listener => database.whenTreeIsWhole(listener)
     this.beforeCostlyRead = () => database.commits.markLong()
-    this.activity = new Activity(database, world.clock, this)
+    this.activity = new Activity(database, world.clock, this, settings.fourLetterWords)
     this.shares = new FairShares(world.clock)
     this.unsent = new UnsentBytes(world.clock, budgets.allUnsentBytes)
     this.#cleanUp = new SerialWork(world.clock)

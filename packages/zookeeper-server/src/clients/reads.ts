@@ -154,8 +154,12 @@ function getData(reader: ByteReader, context: ReadContext, out: ByteWriter): num
 function getVirtualData(reader: ByteReader, start: number, context: ReadContext, out: ByteWriter): number {
   // Checking one letter of `/zookeeper` spares most requests the decoding of their path.
   if (reader.buffer[start + 5] !== 0x7a) return errorCode.NONODE
-  const { activity, identities, tree } = context
-  const data = activity.read(pathAt(reader, start), { identities, mayRead: acl => mayRead(acl, context) })
+  const { activity, sessionId, identities, tree } = context
+  const data = activity.read(pathAt(reader, start), {
+    sessionId,
+    identities,
+    mayRead: acl => mayRead(acl, context),
+  })
   if (data === null) return errorCode.NONODE
   if (data === 'denied') return errorCode.NOAUTH
   out.int32(data.length)

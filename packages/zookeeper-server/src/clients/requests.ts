@@ -22,6 +22,7 @@ import { type Clock, type Connection, Fifo, type Log } from '@vivarium/platform'
 import { chargeWork, type UnsentBytes } from '@vivarium/platform/internal/base'
 import { errorCode, extensionOpCode, type Id, opCode, operationNames } from '@vivarium/zookeeper-protocol'
 import type { Activity } from '../activity/activity.ts'
+import { namedIn } from '../activity/traffic.ts'
 import { budgets } from '../budgets.ts'
 import type { Applied, DataTree } from '../tree/data-tree.ts'
 import type { Watcher, Watches } from '../tree/watches.ts'
@@ -318,9 +319,15 @@ export class Requests {
     err: number,
     receivedMs: number,
   ): void {
-    const { traffic } = this.#host.activity
-    if (traffic.isSampled(end - at + replyBytes))
-      traffic.count({ client: this.#client.host, code, bytes, at, end, replyBytes, err, receivedMs })
+    const { activity } = this.#host
+    if (err === errorCode.NOAUTH) {
+      const request = namedIn({ code, bytes, at, end })
+      if (request !== null) activity.denied(this.#client, request, this.#host.limits.anySaslUser)
+    }
+    if (!activity.traffic.isSampled(end - at + replyBytes)) return
+    const { host: client, sessionId } = this.#client
+    const isOwn = activity.isOwn(sessionId)
+    activity.traffic.count({ client, isOwn, code, bytes, at, end, replyBytes, err, receivedMs })
   }
 
   #warnOfReply(code: number): void {
@@ -354,6 +361,7 @@ export class Requests {
     if (applied.err === errorCode.OK && operation.opCode !== extensionOpCode.deleteRecursive)
       writeResult(out, code === opCode.error ? operation.opCode : code, applied)
     const { body, receivedMs } = operation
+    this.#host.activity.applied(this.#client.host, operation.opCode, applied)
     this.#count(
       operation.opCode,
       body.bytes,

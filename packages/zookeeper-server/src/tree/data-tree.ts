@@ -56,6 +56,8 @@ const noData = Buffer.alloc(0)
  * can be applied again.
  */
 export class DataTree {
+  /** @internal Called with the old ACL whenever a transaction sets the ACL of a znode. */
+  onAclReplaced: (path: string, acl: readonly Acl[]) => void = () => {}
   readonly nodes: ZnodeStore
   readonly ephemerals = new Map<bigint, Set<string>>()
   readonly containers = new Set<string>()
@@ -309,6 +311,7 @@ export class DataTree {
     if (node === undefined) return { ...nothing, err: noNode, path }
     if (this.aclsBeforeSnapshot !== null && !this.aclsBeforeSnapshot.has(path))
       this.aclsBeforeSnapshot.set(path, node.aclKey)
+    this.onAclReplaced(path, node.acl)
     node.acl = acl
     node.aversion = version
     this.#digestChanged(node)
