@@ -171,6 +171,7 @@ export interface ClientExperience {
     clientFailures?: ClientFailure[];
     countsRejections?: true;
     trafficDrops?: TrafficDrop[];
+    replicationThrottle?: ReplicationThrottle;
     registry?: ServiceStatus;
     connect?: ConnectStatus;
 }
@@ -407,11 +408,17 @@ export interface RemoteStorage {
     waitingBytes: number;
     requests: number;
 }
+export interface ReplicationThrottle {
+    topics: string[];
+    bytesPerSecond: number | null;
+}
 export type ServerRole = 'leader' | 'follower' | 'observer' | 'standalone' | 'read-only' | 'looking' | 'down';
 export interface ServerSettings {
     tickTime: number;
     voters: number[];
     dataLogDir?: string | undefined;
+    observers?: number[] | undefined;
+    maxClientCnxns?: number | undefined;
 }
 export interface ServiceStatus {
     address: string;

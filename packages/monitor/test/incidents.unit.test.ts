@@ -244,7 +244,9 @@ test('the tables of causes name only rules that exist', () => {
 })
 
 test('the table of which alerts suppress other alerts matches its snapshot', t => {
-  const all = rules.map(({ name }) => alert({ rule: name, value: 1 })).sort((a, b) => depthOf(a) - depthOf(b))
+  const all = rules
+    .map(({ name }) => alert({ rule: name, value: 100 }))
+    .sort((a, b) => depthOf(a) - depthOf(b))
   const namesOf = (isSo: (one: AlertRecord) => boolean) =>
     all
       .filter(isSo)

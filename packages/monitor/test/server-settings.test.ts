@@ -24,7 +24,7 @@ test('observers do not vote, a single server has no members, and a disallowed fo
     'server.3=c:2888:3888:observer;0.0.0.0:2181',
     'version=100000000',
   ]
-  assert.deepEqual(readSettings(lines.join('\n')), { tickTime: 2_000, voters: [2, 10] })
+  assert.deepEqual(readSettings(lines.join('\n')), { tickTime: 2_000, voters: [2, 10], observers: [3] })
   assert.deepEqual(readSettings('clientPort=2181\ntickTime=3000\n'), { tickTime: 3_000, voters: [] })
   assert.equal(readSettings('conf is not executed because it is not in the whitelist.\n'), null)
 })

@@ -72,3 +72,16 @@ test('the holder of a lock is the owner of its lowest sequence number, whatever 
     isConnected: true,
   })
 })
+
+test('a znode that somebody stores at the path of the report survives, and neither blinds nor fools its readers', async () => {
+  await using embedded = await startServer()
+  const connect = `127.0.0.1:${embedded.port}`
+  await using stranger = await ZooKeeper.connect(connect)
+  await using reader = new ActivityReader([connect], { clock: nodeClock, network: nodeNetwork })
+  const clients = async () => (await reader.read()).clients.map(({ client }) => client)
+  await stranger.create('/zookeeper/activity', '{}')
+  assert.deepEqual(await clients(), ['127.0.0.1'])
+  assert.equal(String((await stranger.getData('/zookeeper/activity')).data), '{}')
+  await stranger.setAcl('/zookeeper/activity', [{ perms: 31, id: { scheme: 'ip', id: '192.0.2.1' } }])
+  assert.deepEqual(await clients(), ['127.0.0.1'])
+})

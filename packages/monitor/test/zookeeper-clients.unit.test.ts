@@ -1,29 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Incidents } from '../src/alerts/incidents.ts'
 import { noActivity } from '../src/collect/zookeeper/merge-activity.ts'
 import type { EndedSession } from '../src/records/activity.ts'
 import { probeSessionTimeoutMs } from '../src/records/servers.ts'
-import { type Scene, Story } from './scenes.ts'
-
-/** Plays scenes, and collects the notifications about firing alerts. */
-function pagesOf(...scenes: [seconds: number, scene: Scene][]) {
-  const story = new Story()
-  const incidents = new Incidents()
-  const pages = scenes.flatMap(([seconds, scene]) =>
-    Array.from({ length: seconds }, () => {
-      story.play(1, scene)
-      return incidents.update(story.engine.alerts, story.engine.state.view, () => false)
-    }).flat(),
-  )
-  const main = pages.filter(
-    ({ state, rule, incidentRule = rule }) => state === 'firing' && rule === incidentRule,
-  )
-  return { story, rules: main.map(({ rule }) => rule), first: main[0]?.annotations }
-}
-
-const everywhere = (values: Record<string, number>): Scene => ({ metrics: { all: { values } } })
-const calm: [number, Scene] = [20, everywhere({ stale_sessions_expired: 0, global_sessions: 100 })]
+import { calm, everywhere, pagesOf } from './pages.ts'
+import type { Scene } from './scenes.ts'
 
 test('hung transaction logs page once and name the disks, whatever symptoms follow', () => {
   const settings = { tickTime: 2_000, voters: [1, 2, 3], dataLogDir: '/wal' }

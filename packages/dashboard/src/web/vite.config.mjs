@@ -12,7 +12,7 @@ const withoutZod = {
 
 /** The fields with which a rule finds and explains its alerts. Only the monitor reads them. */
 const monitorsFields =
-  /^(when|entry|advice|adviceFor|find|read|summarize|matches|counts|blame|isUnobservable)$/
+  /^(when|entry|advice|adviceFor|find|read|summarize|matches|counts|blame|unless|isHarmless|isUnobservable)$/
 
 /** The page needs only the `Relations` of the monitor's rules. The other fields would add a third to its size. */
 const onlyRelations = {

@@ -2,6 +2,7 @@
 import type { AlertRecord } from '../records.ts'
 import { relationsOf } from '../rules/built-in.ts'
 import { fullRatio } from '../rules/rule.ts'
+import { verySlowFsyncMs } from '../rules/slow-disks.ts'
 
 type Named = Pick<AlertRecord, 'rule'>
 type Alert = Pick<AlertRecord, 'rule' | 'labels' | 'value'>
@@ -34,6 +35,10 @@ export function isFullDisk(alert: Alert): boolean {
   return relationsOf(alert).reports?.failure === 'disk' && (alert.value ?? 0) >= fullRatio
 }
 
+export function isSlowDisk(alert: Named): boolean {
+  return relationsOf(alert).reports?.failure === 'slow disk'
+}
+
 export function isFailover(alert: Named): boolean {
   return relationsOf(alert).role === 'failover'
 }
@@ -63,6 +68,8 @@ export function explains(cause: Alert, alert: Alert): boolean {
   const { causes, role } = relationsOf(alert)
   if (roleOfCause === 'down' && role === 'fatal error') return subjectOf(cause) === subjectOf(alert)
   if (reports.failure === 'stall' && causes.includes('zookeeper')) return true
+  // A disk that is only a little slow explains no queue.
+  if (isSlowDisk(cause) && (cause.value ?? 0) < verySlowFsyncMs) return false
   if (reports.failure !== 'disk') return causes.includes(reports.failure)
   // A disk that is only filling up explains nothing.
   if (!isFullDisk(cause)) return false

@@ -29,6 +29,7 @@ import {
   isNoticedLate,
   isOutage,
   isRoot,
+  isSlowDisk,
   isZooKeeperOutage,
 } from './causes.ts'
 import { type Reported, Updates } from './updates.ts'
@@ -135,7 +136,8 @@ export class Incidents {
     // A cause that is pending again continues its incident, so that a crash loop pages once.
     const isActive =
       !incident.isResolved && causesOf(incident).some(({ fingerprint }) => open.has(fingerprint))
-    incident.calmSinceMs = isActive ? null : (incident.calmSinceMs ?? nowMs)
+    incident.calmSinceMs =
+      isActive || continuesElsewhere(incident, open) ? null : (incident.calmSinceMs ?? nowMs)
     const calmMs = nowMs - (incident.calmSinceMs ?? nowMs)
     incident.attached = incident.attached.filter(fingerprint => {
       const alert = open.get(fingerprint)
@@ -262,6 +264,17 @@ function causesOf({ sent }: Incident): AlertRecord[] {
   return sent.filter((alert, index) => index === 0 || isRoot(alert) || areSentTogether(sent[0]!, alert))
 }
 
+/** Whether the incident's own rule still fires for another server, such as a second slow disk. */
+function continuesElsewhere(
+  { sent, attached, isResolved }: Incident,
+  open: ReadonlyMap<string, AlertRecord>,
+): boolean {
+  if (isResolved || isLasting(sent[0]!)) return false
+  return [...sent.map(({ fingerprint }) => fingerprint), ...attached]
+    .map(fingerprint => open.get(fingerprint))
+    .some(alert => alert?.state === 'firing' && alert.rule === sent[0]!.rule && isCause(alert))
+}
+
 /** Failed components share a notification. So do the fatal errors of processes that are already back. */
 function areSentTogether(one: AlertRecord, other: AlertRecord): boolean {
   return (isRoot(one) && isRoot(other)) || (isFatal(one) && isFatal(other))
@@ -290,6 +303,8 @@ function covers(incident: Incident, alert: AlertRecord, nowMs: number): boolean 
   if (calmSinceMs === null && isNoticedLate(alert)) return true
   // While ZooKeeper completes no write, its symptoms come and go, and none of them is news.
   if (calmSinceMs === null && isZooKeeperOutage(incident.sent[0]!) && !isOutage(alert)) return true
+  // So do the queues in front of a slow disk.
+  if (calmSinceMs === null && isSlowDisk(incident.sent[0]!) && !isCause(alert)) return true
   if (calmSinceMs === null)
     return isRoot(alert) || nowMs - notifiedMs < (isOutage(alert) ? escalationMs : aftermathMs)
   return isLasting(alert)

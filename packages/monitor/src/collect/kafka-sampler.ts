@@ -158,9 +158,11 @@ export class KafkaSampler {
       ...this.#lossyTopics,
       ...this.#troubledReads,
     ])
+    const replicationThrottle = this.changes.throttleOf(this.#last!.underReplicated.names)
     const record = {
       ...(scraped ?? { ...this.#last!, ts: clock.wallMs() }),
       ...(changes.length > 0 && { changes }),
+      ...(replicationThrottle && { replicationThrottle }),
       ...this.#services.statuses,
       ...(this.#quorum.status && { quorum: this.#quorum.status }),
       ...(this.canary && { canary: this.canary.availability.check(clock.monotonicMs()) }),

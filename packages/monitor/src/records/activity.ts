@@ -13,12 +13,18 @@ const load = {
   ephemerals: z.number(),
 }
 const name = z.string().max(1_000_000)
+const client = { client: name, connections: z.number(), ...load, path: name.nullable() }
 const list = <T extends z.ZodRawShape>(shape: T) => z.array(z.object(shape)).max(5_000).default([])
 
 /** The data of `/zookeeper/activity` on a Vivarium server. */
 export const activityReport = z.object({
-  /** `path` is the client's busiest path, and `client` the path's busiest client. */
-  clients: list({ client: name, connections: z.number(), ...load, path: name.nullable() }),
+  /** `path` is the path of most of a client's requests, and `client` the sender of most of a path's requests. */
+  clients: list(client),
+  /**
+   * The same load, but the monitor, the dashboard, `vivarium top` and Kafka's brokers share one row, which has
+   * `isOwn`. `earlierRequests` is the rate of up to an hour ago.
+   */
+  applications: list({ ...client, isOwn: z.boolean(), earlierRequests: z.number().optional() }),
   paths: list({ path: name, ...load, client: name.nullable() }),
   /** The sessions that hold most. `path` is one of a session's ephemeral znodes. */
   sessions: list({
@@ -32,8 +38,17 @@ export const activityReport = z.object({
   }),
   /** The largest subtrees. `growth` is the change of `znodes` in up to an hour. */
   subtrees: list({ path: name, znodes: z.number(), bytes: z.number(), growth: z.number() }),
-  /** The client that has created most of the children of a znode. */
-  creators: list({ path: name, client: name, znodes: z.number() }),
+  /**
+   * Estimates of the existing znodes below a path that one client has created. No znode counts in two rows.
+   * Servers of earlier releases count deleted znodes, too, and send neither `children` nor `bytes`.
+   */
+  creators: list({
+    path: name,
+    client: name,
+    znodes: z.number(),
+    children: z.number().optional(),
+    bytes: z.number().optional(),
+  }),
   /**
    * The znodes that have caused large replies within an hour. `bytes` is the size that the reply would have
    * now, and `size` the number of children or the length of the data.
@@ -45,9 +60,21 @@ export const activityReport = z.object({
     bytes: z.number(),
     size: z.number(),
   }),
+  /** A row for each server whose largest reply was about a znode that is still large, but hidden by an ACL. */
+  withheldReplies: list({ creator: name.nullable() }),
+  /** The clients that a changed ACL denies requests which it allowed before. `isBelow`: the znode's path is cut. */
+  lockouts: list({
+    client: name,
+    path: name,
+    isBelow: z.boolean(),
+    denials: z.number(),
+    sinceMs: z.number(),
+    agoMs: z.number(),
+  }),
   /**
    * The sessions that have expired within an hour, or were closed with ephemeral znodes. `siblings` counts the
-   * children of the parent of `path` just before the end.
+   * children of the parent of `path` just before the end. `path` is null if an ACL hides it. `replaced` is set
+   * if another ephemeral znode has taken its place, before or after the expiry.
    */
   ended: list({
     id: name,
@@ -58,6 +85,7 @@ export const activityReport = z.object({
     path: name.nullable(),
     siblings: z.number(),
     siblingsNow: z.number(),
+    replaced: z.enum(['before', 'after']).optional(),
     agoMs: z.number(),
   }),
 })
@@ -70,6 +98,8 @@ export interface Activity extends ActivityReport {
   known: (keyof ActivityReport)[]
   /** Sentences that say what the servers do not tell, and how to change that. */
   missing: string[]
+  /** The clients of each server, by its name. Only the monitor fills it. */
+  clientsOf?: Record<string, ActivityReport['clients']> | undefined
 }
 
 /** The ephemeral znode that a path stands for, and its owner. `client` is null if no server knows it. */

@@ -12,9 +12,17 @@ export interface ClientExperience {
   /** Set if the brokers count every rejected write, as Vivarium's do. */
   countsRejections?: true
   trafficDrops?: TrafficDrop[]
+  /** Set if a replication throttle applies to under-replicated partitions. */
+  replicationThrottle?: ReplicationThrottle
   /** The schema registry and Kafka Connect, if the monitor has their addresses. */
   registry?: ServiceStatus
   connect?: ConnectStatus
+}
+
+export interface ReplicationThrottle {
+  topics: string[]
+  /** The lowest rate that applies; null if the brokers withhold it. */
+  bytesPerSecond: number | null
 }
 
 /** A change of a configuration, an ACL, a quota or a credential. It never contains a secret. */

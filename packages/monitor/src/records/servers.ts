@@ -39,7 +39,14 @@ export interface ServerSettings {
   voters: number[]
   /** The directory of the transaction log, which may differ. Missing in records of earlier releases. */
   dataLogDir?: string | undefined
+  /** Ids of the observers, if there are any. */
+  observers?: number[] | undefined
+  /** The limit on the connections from one address, if there is one. */
+  maxClientCnxns?: number | undefined
 }
 
 /** The session timeout of the monitor's probe. It is odd, so that rules can ignore the probe's expiries. */
 export const probeSessionTimeoutMs = 9_973
+
+/** At most this share of `probe_requests` are transactions: two of five, or three of eight with a write. */
+export const probeWriteShare = 0.4

@@ -1,4 +1,4 @@
-import { busiestClient, naming } from './culprits.ts'
+import { naming, risenClient } from './culprits.ts'
 import { anomalies } from './event-rates.ts'
 import { isUnsettled } from './presence.ts'
 import { type Rule, rule } from './rule.ts'
@@ -39,7 +39,7 @@ export const anomalyRules: readonly Rule[] = [
     },
   }),
   naming(
-    (activity, { labels }) => (labels!.what!.startsWith('requests ') ? busiestClient(activity) : undefined),
+    (activity, { labels }, view) => risenClient(activity, labels!.what!.slice('requests '.length), view),
     rule({
       name: 'Unusual',
       when: 'the per-minute count of one kind of log entry, or of requests to a server, exceeds twice the usual maximum, at least `settledSeconds` seconds after the last restart',
@@ -60,5 +60,6 @@ export const anomalyRules: readonly Rule[] = [
         }))
       },
     }),
+    ({ labels }) => labels!.what!.startsWith('requests '),
   ),
 ]

@@ -1,5 +1,6 @@
 // The dashboard's pages import this module, so the rules must not depend on Node.js modules. The pages' build
 // removes the fields that find and explain alerts.
+import type { AlertRecord } from '../records.ts'
 import { anomalyRules } from './anomaly-rules.ts'
 import { brokerRules } from './broker-rules.ts'
 import { clientRules } from './client-rules.ts'
@@ -8,6 +9,7 @@ import { ensembleRules } from './ensemble-rules.ts'
 import { faultRules } from './fault-rules.ts'
 import { kafkaRules } from './kafka-rules.ts'
 import { layoutRules } from './layout-rules.ts'
+import { logPatterns } from './log-patterns.ts'
 import { logRules } from './log-rules.ts'
 import { lossRules } from './loss-rules.ts'
 import { mirrorRules } from './mirror-rules.ts'
@@ -41,6 +43,17 @@ export const rules: readonly Rule[] = [
   ...serviceRules,
   ...monitorRules,
 ].map(rule => (aboutBrokerDisks.includes(rule.name) ? namingOtherFiles(rule) : rule))
+
+const ofZooKeeper = new Set([...ensembleRules, ...serverRules].map(({ name }) => name))
+
+/** Whether an alert is about the ensemble, whose servers have these names, or about its clients. */
+export function concernsZooKeeper(
+  { rule, labels }: Pick<AlertRecord, 'rule' | 'labels'>,
+  servers: readonly string[],
+): boolean {
+  if (ofZooKeeper.has(rule) || labels.service === 'zookeeper') return true
+  return rule in logPatterns && servers.includes(labels.server ?? '')
+}
 
 const byName = new Map(rules.map(rule => [rule.name, rule]))
 

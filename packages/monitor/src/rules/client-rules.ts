@@ -12,6 +12,7 @@ import {
   notesAbout,
   revokedAccess,
 } from './blame.ts'
+import { activityOf, shortened } from './culprits.ts'
 import { listsOf } from './group-lists.ts'
 import { isRestarting, isUnsettled } from './presence.ts'
 import { harm, outage } from './relations.ts'
@@ -27,6 +28,9 @@ const permanentErrors =
 const recordErrors = /^(\w+_TOO_LARGE|INVALID_RECORD|CORRUPT_MESSAGE|INVALID_TIMESTAMP|)$/
 /** A drop of the traffic is attributed to a broker's failure if both begin within this time. */
 const coincidenceMs = 20_000
+/** Fewer or briefer denials are somebody who tries out a new ACL. */
+const minDenials = 3
+const minDenyingMs = 3_000
 
 const failuresOf = ({ brokers }: View, kind: ClientFailure['kind']) =>
   (brokers?.clientFailures ?? []).filter(failure => failure.kind === kind)
@@ -200,6 +204,34 @@ function inferredDenials(view: View): Finding[] {
   )
 }
 
+/** Finds the applications that a changed ACL has locked out of their znodes. One change often affects many. */
+function znodeDenials(view: View): Finding[] {
+  const lockouts = activityOf(view)?.lockouts ?? []
+  const persistent = [...Map.groupBy(lockouts, ({ client }) => client).values()]
+    .filter(rows => {
+      const denials = rows.reduce((sum, row) => sum + row.denials, 0)
+      const spanMs = Math.max(...rows.map(row => row.sinceMs)) - Math.min(...rows.map(row => row.agoMs))
+      return denials >= minDenials && spanMs >= minDenyingMs
+    })
+    .flat()
+  const [first] = persistent
+  if (first === undefined) return []
+  const znodes = listed(
+    persistent.map(({ path, isBelow }) => `${isBelow ? 'a znode below ' : ''}${shortened(path)}`),
+  )
+  const detail = `to ${listed(persistent.map(({ client }) => client))} on ${znodes}`
+  const advice =
+    'The earlier ACL allowed these requests. If the change was a mistake, restore the ACL with setAcl in zkCli.sh. Otherwise give the application the credentials that the new ACL asks for.'
+  return [
+    {
+      labels: { service: 'zookeeper' },
+      summary: `A changed ACL in ZooKeeper denies access ${detail}`,
+      maxSeverity: 'warning',
+      notes: { detail, advice, client: first.client, path: shortened(first.path) },
+    },
+  ]
+}
+
 /** Rules about clients that fail or stall, although the partitions are available. */
 export const clientRules: readonly Rule[] = [
   rule({
@@ -220,7 +252,7 @@ export const clientRules: readonly Rule[] = [
   }),
   rule({
     name: 'AccessDenied',
-    when: 'after a change of the ACLs, a client is denied a topic, a group or a transactional id',
+    when: 'after a change of the ACLs, a client is denied a topic, a group or a transactional id; or, as a warning, keeps being denied znodes that it could use before',
     severity: 'critical',
     forSeconds: 5,
     needsWarmUp: true,
@@ -229,7 +261,7 @@ export const clientRules: readonly Rule[] = [
     silencedBy: 'own process',
     advice:
       'If the change was a mistake, undo it, and restart the consumers that have exited. Otherwise stop the client.',
-    find: view => distinct([...countedDenials(view), ...inferredDenials(view)]),
+    find: view => distinct([...countedDenials(view), ...inferredDenials(view), ...znodeDenials(view)]),
   }),
   rule({
     name: 'ClientLoginsFail',

@@ -1,7 +1,14 @@
-/** Picks the ZooKeeper client and the znode that are to blame for a finding. Pure. */
+/**
+ * Picks the ZooKeeper client and the znode that are to blame for a finding. Pure.
+ *
+ * A client is named only on evidence about the fault itself: it holds most of the very znodes, watches or
+ * connections that the finding counts, a server refuses it, or it causes most of the load that has risen. Shares
+ * are taken of the server's own figure, because the lists of clients may be incomplete.
+ */
 import type { Activity, EndedSession, Owner } from '../records/activity.ts'
 import { probeSessionTimeoutMs } from '../records/servers.ts'
 import { type Finding, listed, type Rule } from './rule.ts'
+import { usualRequests } from './usual-load.ts'
 import type { View } from './view.ts'
 
 export interface Culprit {
@@ -11,11 +18,12 @@ export interface Culprit {
   path?: string | undefined
 }
 
-/** A culprit accounts for at least this share. An even load has none. */
-const minShare = 0.3
-const minConnections = 50
+/** A smaller rise of the requests per second overloads nothing. */
+const minRise = 100
 const maxAgeMs = 120_000
 const maxPathLength = 200
+const whereToLook =
+  'The evidence points to no single client. The Clients tab of the ZooKeeper page shows who does what.'
 
 /** Returns who does what, unless that is unknown or outdated. */
 export function activityOf({ activity, nowMs, wokeMs }: View): (Activity & { ts: number }) | null {
@@ -32,21 +40,22 @@ export function blamed(
     const { text, client, path } = culprit
     return { ...finding, summary: `${finding.summary}: ${text}`, notes: { ...finding.notes, client, path } }
   }
-  const missing = activityOf(view)?.missing ?? []
-  if (missing.length === 0) return finding
-  return {
-    ...finding,
-    notes: { ...finding.notes, advice: [finding.notes?.advice ?? rule.advice, ...missing].join(' ') },
-  }
+  const activity = activityOf(view)
+  if (activity === null) return finding
+  const pointer = activity.known.length === 0 ? [] : [whereToLook]
+  const advice = [finding.notes?.advice ?? rule.advice, ...pointer, ...activity.missing].join(' ')
+  return { ...finding, notes: { ...finding.notes, advice } }
 }
 
-/** Adds the culprit to each finding of a rule, or else says why the servers do not tell. */
+/** Adds the culprit to each finding of a rule, or else says where to look, and what the servers do not tell. */
 export function naming(
   pick: (activity: Activity, finding: Finding, view: View) => Culprit | undefined,
   rule: Rule,
+  isAboutClients: (finding: Finding) => boolean = () => true,
 ): Rule {
   const find: Rule['find'] = (view, limits) =>
     rule.find(view, limits).map(finding => {
+      if (!isAboutClients(finding)) return finding
       const activity = activityOf(view)
       return blamed(finding, activity === null ? undefined : pick(activity, finding, view), rule, view)
     })
@@ -57,38 +66,76 @@ export function shortened(path: string): string {
   return path.length > maxPathLength ? `${path.slice(0, maxPathLength)}…` : path
 }
 
-function dominant<Row>(rows: readonly Row[], measure: (row: Row) => number, total?: number): Row | undefined {
-  const [first, second] = rows.toSorted((a, b) => measure(b) - measure(a))
-  const sum = total ?? rows.reduce((all, row) => all + measure(row), 0)
-  if (first === undefined || measure(first) === 0 || measure(first) < minShare * sum) return undefined
-  return second !== undefined && measure(first) < 1.5 * measure(second) ? undefined : first
+/** Returns the row that accounts for more than half of `total`, unless inexact figures yield several. */
+function majority<Row>(rows: readonly Row[], measure: (row: Row) => number, total: number): Row | undefined {
+  const large = rows.filter(row => 2 * measure(row) > total)
+  return large.length === 1 && total > 0 ? large[0] : undefined
 }
 
-export function busiestClient({ clients }: Activity): Culprit | undefined {
-  const { client, requests = 0, path } = dominant(clients, row => row.requests) ?? {}
-  // A few requests overload nothing.
-  if (client === undefined || requests < 100) return undefined
+const sumOf = <Row>(rows: readonly Row[], measure: (row: Row) => number) =>
+  rows.reduce((sum, row) => sum + measure(row), 0)
+
+function clientsOf(activity: Activity, server: string | undefined): Activity['clients'] {
+  return activity.clientsOf?.[server ?? ''] ?? []
+}
+
+/** Blames the client that sends most requests of a server, if it also causes most of a steep rise of the load. */
+export function risenClient(activity: Activity, server: string | undefined, view: View): Culprit | undefined {
+  // A slow disk makes requests wait, whoever sends them.
+  if (Object.keys(view.slowDisks).length > 0) return undefined
+  const local = clientsOf(activity, server)
+  const busiest = majority(
+    local,
+    row => row.requests,
+    sumOf(local, row => row.requests),
+  )
+  if (busiest === undefined) return undefined
+  const { client, path } = busiest
+  // Rates of the whole ensemble are compared, because a client that moves to another server adds no load.
+  const requests = sumOf(activity.clients, row => (row.client === client ? row.requests : 0))
+  const usual = usualRequests(view.usualLoad, client)
+  const usualTotal = usualRequests(view.usualLoad)
+  const rise = sumOf(activity.clients, row => row.requests) - usualTotal
+  if (rise < Math.max(minRise, usualTotal / 2) || requests - usual < Math.max(rise / 2, usual / 2))
+    return undefined
   const about = path ? `, mostly about ${shortened(path)}` : ''
   return {
-    text: `${client} sends ${Math.round(requests)} requests/s${about}`,
+    text: `${client} sends ${Math.round(requests)} requests/s instead of its usual ${usual}${about}`,
     client,
     path: path ? shortened(path) : undefined,
   }
 }
 
-export function mostConnected({ clients }: Activity): Culprit | undefined {
-  const { client, connections = 0 } = dominant(clients, row => row.connections) ?? {}
-  // The host with most connections may be innocent, if the guilty one has left.
-  if (client === undefined || connections < minConnections) return undefined
-  return { text: `${client} has ${connections} connections to the ensemble`, client }
+/** Blames the client whose connections are most of a server's metric, such as its open files. */
+export function mostConnected(metric: string) {
+  return (activity: Activity, { labels }: Finding, { servers }: View): Culprit | undefined => {
+    const total = servers[labels!.server!]?.values[metric] ?? 0
+    const row = majority(clientsOf(activity, labels!.server), ({ connections }) => connections, total)
+    return row && { text: `${row.client} has ${row.connections} connections to it`, client: row.client }
+  }
 }
 
-export function mostWatching({ clients, paths }: Activity): Culprit | undefined {
-  const watcher = dominant(clients, row => row.watches)
-  const watched = dominant(paths, row => row.watches)
+/** Blames the only client that has as many connections to a server as `maxClientCnxns` allows. */
+export function atConnectionLimit(
+  activity: Activity,
+  { labels }: Finding,
+  { servers }: View,
+): Culprit | undefined {
+  const limit = servers[labels!.server!]?.settings?.maxClientCnxns ?? Number.POSITIVE_INFINITY
+  const [row, ...others] = clientsOf(activity, labels!.server).filter(
+    ({ connections }) => connections >= limit,
+  )
+  if (row === undefined || others.length > 0) return undefined
+  return { text: `${row.client} has the ${limit} connections that maxClientCnxns allows`, client: row.client }
+}
+
+export function mostWatching(activity: Activity, { labels, value }: Finding): Culprit | undefined {
+  const watcher = majority(clientsOf(activity, labels!.server), row => row.watches, value ?? 0)
+  if (watcher === undefined) return undefined
+  // Even if all other watches of the ensemble are at this path, most of the watcher's must be there, too.
+  const ofOthers = sumOf(activity.clients, row => row.watches) - watcher.watches
+  const watched = majority(activity.paths, row => row.watches - ofOthers, watcher.watches)
   const path = watched && shortened(watched.path)
-  if (watcher === undefined)
-    return path === undefined ? undefined : { text: `most of them are at ${path}`, path }
   const where = path === undefined ? '' : `, mostly at ${path}`
   return {
     text: `${watcher.client} has set ${Math.round(watcher.watches)}${where}`,
@@ -97,32 +144,35 @@ export function mostWatching({ clients, paths }: Activity): Culprit | undefined 
   }
 }
 
-/** Returns the client that has created most of the znodes below a path. */
-export function creatorBelow({ creators }: Activity, path: string): string | undefined {
-  const below = creators.filter(row => `${row.path}/`.startsWith(`${path}/`))
-  const totals = Array.from(
-    Map.groupBy(below, row => row.client),
-    ([client, rows]) => ({ client, znodes: rows.reduce((sum, row) => sum + row.znodes, 0) }),
-  )
-  return dominant(totals, row => row.znodes)?.client
-}
-
-/** Returns the client whose requests fail in a subtree, or else the client that has created most of it. */
-export function busiestAt(activity: Activity | null, path: string): string | undefined {
-  const below = activity?.paths.filter(row => row.errors > 0 && `${row.path}/`.startsWith(`${path}/`))
-  return activity === null ? undefined : (below![0]?.client ?? creatorBelow(activity, path))
+/** Returns the client that has created most of the `total` children, znodes or bytes that are below a path now. */
+export function creatorBelow(
+  activity: Activity | null,
+  path: string,
+  measure: 'children' | 'znodes' | 'bytes',
+  total: number,
+): string | undefined {
+  const isBelow = (other: string) =>
+    other === path || (measure !== 'children' && (path === '/' || other.startsWith(`${path}/`)))
+  // A row without `children` includes deleted znodes.
+  const below = activity?.creators.filter(row => row.children !== undefined && isBelow(row.path)) ?? []
+  const byClient = [...Map.groupBy(below, row => row.client)]
+  return majority(byClient, ([, rows]) => sumOf(rows, row => row[measure] ?? 0), total)?.[0]
 }
 
 export function largestSubtree(measure: 'znodes' | 'bytes') {
   return (activity: Activity, { value }: Finding): Culprit | undefined => {
-    // The deepest subtree that holds a large share says more than its ancestors.
+    const total = value ?? 0
+    // The deepest subtree that holds most says more than its ancestors.
     const [subtree] = activity.subtrees
-      .filter(row => row.path !== '/' && row[measure] >= minShare * (value ?? 0))
-      .filter((row, _, large) => !large.some(other => other.path.startsWith(`${row.path}/`)))
-      .sort((a, b) => b[measure] - a[measure])
-    if (subtree === undefined) return undefined
+      .filter(row => row.path !== '/' && 2 * row[measure] > total)
+      .sort((a, b) => b.path.length - a.path.length)
+    if (subtree === undefined) {
+      const client = creatorBelow(activity, '/', measure, total)
+      return client === undefined ? undefined : { text: `${client} has created most of that`, client }
+    }
+    if (measure === 'znodes' && isOutgrown(subtree, activity, total)) return undefined
     const path = shortened(subtree.path)
-    const client = creatorBelow(activity, subtree.path)
+    const client = creatorBelow(activity, subtree.path, measure, subtree[measure])
     const size =
       measure === 'znodes' ? `${subtree.znodes} of them` : `${Math.round(subtree.bytes / 2 ** 20)} MiB`
     return {
@@ -131,6 +181,13 @@ export function largestSubtree(measure: 'znodes' | 'bytes') {
       path,
     }
   }
+}
+
+/** Whether another subtree has grown steeply while this one, however large, has not. */
+function isOutgrown(subtree: Activity['subtrees'][number], { subtrees }: Activity, total: number): boolean {
+  return subtrees.some(
+    ({ path, growth }) => path !== '/' && growth > Math.max(total / 10, 2 * subtree.growth),
+  )
 }
 
 export const folderOf = (path: string): string => path.slice(0, path.lastIndexOf('/')) || '/'
@@ -146,10 +203,12 @@ export function expiredWithin(view: View, seconds: number): EndedSession[] {
   )
 }
 
+/** Sorts names by their frequency, and leaves out the odd name that merely coincides with the others. */
 function byFrequency(names: readonly string[]): string[] {
-  return [...Map.groupBy(names, name => name)]
-    .sort((a, b) => b[1].length - a[1].length || (a[0] < b[0] ? -1 : 1))
-    .map(([name]) => name)
+  const groups = [...Map.groupBy(names, name => name)].sort(
+    (a, b) => b[1].length - a[1].length || (a[0] < b[0] ? -1 : 1),
+  )
+  return groups.filter(([, same]) => 4 * same.length >= groups[0]![1].length).map(([name]) => name)
 }
 
 /** Names the hosts of expired sessions, and the parents of their ephemeral znodes. */

@@ -2,11 +2,11 @@ import { nearest } from '@vivarium/platform'
 import { z } from 'zod'
 import type { BrokerStatus } from '../records.ts'
 import { listsOf } from './group-lists.ts'
-import { statementsOf } from './statements.ts'
 import { logRule } from './log-rules.ts'
 import { afterAnyPrefix } from './phrases.ts'
 import { unrelated } from './relations.ts'
 import { type Finding, howOften, type Rule, rule } from './rule.ts'
+import { statementsOf } from './statements.ts'
 import { brokersIn, serving, type View } from './view.ts'
 
 const brokerValues = {

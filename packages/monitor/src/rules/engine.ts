@@ -30,6 +30,7 @@ import type { Rule } from './rule.ts'
 import { rules } from './rules.ts'
 import { isAftermath, recoveryMs, suspensionOf } from './suspension.ts'
 import {
+  applyActivity,
   applyBrokers,
   applyGroup,
   applyLog,
@@ -153,7 +154,7 @@ export class RuleEngine {
     const ts = view.nowMs
     if (sample.kind === 'log') return applyLog(view, sample.record, ts - sample.ageMs, this.#logRules)
     if (sample.kind === 'server') applyMetrics(view, { ...sample.record, ts })
-    else if (sample.kind === 'activity') view.activity = { ...sample.record, ts }
+    else if (sample.kind === 'activity') applyActivity(view, sample.record, ts)
     else if (sample.kind === 'brokers') applyBrokers(view, { ...sample.record, ts })
     else applyGroup(view, sample.id, sample.record && { ...sample.record, ts })
     return true

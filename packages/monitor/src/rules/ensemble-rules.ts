@@ -1,4 +1,6 @@
+import type { MetricsRecord } from '../records.ts'
 import { probeFacts } from './facts.ts'
+import { membersOf, strayMembers } from './memberships.ts'
 import { hasRestarted, isRestarting } from './presence.ts'
 import { harm, onceFiring, outage, remark } from './relations.ts'
 import { type Finding, howOften, type Rule, rule } from './rule.ts'
@@ -14,6 +16,9 @@ const restartSeconds = 30
 
 const syncAdvice =
   'The follower runs, so do not start it: its log says why it cannot sync. Check that it reaches the quorum and election ports of the leader, and that its server list, TLS and SASL settings agree with the others. If it keeps starting over with a large snapshot, raise initLimit.'
+
+const strayAdvice =
+  'Stop the standalone server at once, because it accepts writes that the ensemble never sees. Restore its server.N lines, move its dataDir and dataLogDir aside but keep myid, and start it again. Then restart the applications that were connected to it.'
 
 /** Rules about the ensemble as a whole. */
 export const ensembleRules: readonly Rule[] = [
@@ -89,7 +94,8 @@ export const ensembleRules: readonly Rule[] = [
     advice:
       'No znode can be written. Brokers that use this ensemble keep serving, but cannot replace a failed partition leader. Start servers until a majority is up.',
     find: view => {
-      const { expected, presence } = view
+      const { presence } = view
+      const expected = membersOf(view)
       if (expected.length < 2 || hasLeader(view) || !isComplete(view)) return []
       // The ensemble may be starting together with the monitor.
       if (expected.some(name => presence.away[name]?.isStarting && isRestarting(view, name, restartSeconds)))
@@ -125,10 +131,11 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'TwoLeaders',
-    when: 'more than one server reports the role of leader',
+    when: 'more than one server reports the role of leader; immediately if a member of a serving ensemble serves as a standalone server',
     severity: 'critical',
     forSeconds: 30,
-    causes: ['zookeeper'],
+    // A split brain often begins with a restart, whose own notification must not swallow this one.
+    causes: [],
     impact: harm(
       44,
       onceFiring(
@@ -141,6 +148,14 @@ export const ensembleRules: readonly Rule[] = [
       'The servers belong to different ensembles: compare the server.N lines of their configuration files. While a leader is being replaced, two are normal for a moment.',
     find: view => {
       const all = leaders(view)
+      const strays = strayMembers(view)
+      if (strays.length > 0) {
+        const state = strays.length === 1 ? 'serves as a standalone server' : 'serve as standalone servers'
+        const summary = `${strays.join(' and ')} ${state}, apart from the ensemble that ${all[0]} leads`
+        return [
+          { summary, value: all.length + strays.length, isUrgent: true, notes: { advice: strayAdvice } },
+        ]
+      }
       if (all.length < 2) return []
       return [{ summary: `${all.join(' and ')} each claim to be the leader`, value: all.length }]
     },
@@ -162,7 +177,7 @@ export const ensembleRules: readonly Rule[] = [
     silencedBy: 'any server',
     advice: 'If one more server fails, all writes stop. Start the missing server.',
     find: (view, limits) => {
-      const { expected } = view
+      const expected = membersOf(view)
       const up = expected.filter(server => isServing(view.servers[server])).length
       const sinceMs = view.nowMs - limits.restartSeconds * 1000
       // A server that has just started first goes through leader election.
@@ -227,7 +242,7 @@ export const ensembleRules: readonly Rule[] = [
     silencedBy: 'own process',
     advice: 'Clients of this server read stale data. Its disk or network is slower than that of the others.',
     find: (view, { transactions }) => {
-      const all = serving(view).filter(({ values }) => values.zxid_epoch !== undefined)
+      const all = servingTogether(view).filter(({ values }) => values.zxid_epoch !== undefined)
       const epoch = Math.max(...all.map(({ values }) => values.zxid_epoch!))
       const current = all.filter(({ values }) => values.zxid_epoch === epoch)
       const newest = Math.max(...current.map(({ values }) => values.zxid_counter!))
@@ -263,6 +278,8 @@ export const ensembleRules: readonly Rule[] = [
       // ServerDown reports a server that does not respond.
       const isAnyDown = view.expected.some(name => view.servers[name]?.role === 'down')
       if (synced === undefined || voters === undefined || synced >= voters - 1 || isAnyDown) return []
+      // TwoLeaders reports a member that serves alone.
+      if (strayMembers(view).length > 0) return []
       const value = voters - 1 - synced
       const who = value === 1 ? 'A follower is' : `${value} followers are`
       return [{ summary: `${who} not in sync with the leader`, value }]
@@ -308,7 +325,7 @@ export const ensembleRules: readonly Rule[] = [
     silencedBy: 'own process',
     advice: 'Normal during a rolling upgrade. Afterwards, it means that a server was missed.',
     find: view => {
-      const versions = new Set(serving(view).flatMap(({ version }) => version ?? []))
+      const versions = new Set(servingTogether(view).flatMap(({ version }) => version ?? []))
       if (versions.size < 2) return []
       return [{ summary: `The servers run ${[...versions].sort().join(' and ')}` }]
     },
@@ -324,7 +341,7 @@ export const ensembleRules: readonly Rule[] = [
     advice:
       'Normal during a rolling configuration change. Afterwards, correct the server that was missed: with different voters, it may elect its own leader; with a different tickTime, it times out too early or too late.',
     find: view => {
-      const known = serving(view).flatMap(({ server, settings }) =>
+      const known = servingTogether(view).flatMap(({ server, settings }) =>
         settings === undefined ? [] : [{ server, ...settings }],
       )
       return [
@@ -346,7 +363,8 @@ const stepDownMs = 30_000
  * followers: only the monitor cannot reach them.
  */
 function hasLeader(view: View): boolean {
-  const { expected, servers, presence, nowMs } = view
+  const { servers, presence, nowMs } = view
+  const expected = membersOf(view)
   const [leader] = leaders(view)
   if (leader === undefined) return false
   const { settings, values } = servers[leader]!
@@ -355,6 +373,11 @@ function hasLeader(view: View): boolean {
   const absences = expected.flatMap(name => presence.away[name] ?? [])
   const hasMajority = absences.length - observers < voters / 2
   return hasMajority || absences.every(({ sinceMs }) => nowMs - sinceMs > stepDownMs)
+}
+
+/** The serving members of the ensemble. A standalone server shares neither data nor settings with them. */
+function servingTogether(view: View): MetricsRecord[] {
+  return serving(view).filter(({ role }) => role !== 'standalone')
 }
 
 function canCommit(view: View): boolean {

@@ -6,8 +6,17 @@ import { findingAbout, type OneOrMany, topicsIn } from './layout-rules.ts'
 import { isBrokerListOutdated, isRestarting } from './presence.ts'
 import type { Tense } from './relations.ts'
 import { anyTopic, harm, kafkaDown, noController, outage, remark, slow } from './relations.ts'
-import { type Declaration, fullRatio, percent, type Rule, rule, thresholdRules } from './rule.ts'
-import { brokersIn } from './view.ts'
+import {
+  type Declaration,
+  type Finding,
+  fullRatio,
+  listed,
+  percent,
+  type Rule,
+  rule,
+  thresholdRules,
+} from './rule.ts'
+import { brokersIn, type View } from './view.ts'
 import { transactionInWords, waitOf } from './waits.ts'
 
 /** How long a broker may be down during a restart. */
@@ -32,9 +41,26 @@ function partitionsIn(
         ({ name, hasLeft }) => (hasLeft || !isOutdated) && isRestarting(view, name, limits.restartSeconds),
       )
       const change = kind === 'underMinIsr' ? raisedMinIsr(view, trouble.names) : undefined
-      return [{ ...findingAbout(trouble, summarize), isExcused, notes: notesAbout(change) }]
+      const finding = { ...findingAbout(trouble, summarize), isExcused, notes: notesAbout(change) }
+      return [kind === 'underReplicated' ? namingThrottle(finding, view) : finding]
     },
   })
+}
+
+/** A throttle is the reason only while every broker is up. */
+function namingThrottle(finding: Finding, view: View): Finding {
+  const throttle = view.brokers?.replicationThrottle
+  if (throttle === undefined || brokersIn(view).some(({ isUp }) => !isUp)) return finding
+  const rate = throttle.bytesPerSecond === null ? '' : ` to ${throttle.bytesPerSecond} bytes/s`
+  const cause = `All brokers are up, but the replication of ${listed(throttle.topics)} is throttled${rate}`
+  const advice =
+    'A replica cannot catch up while the throttle is below the rate of new records. If a reassignment is running, raise its throttle. Otherwise the throttle was left behind: delete leader.replication.throttled.replicas and follower.replication.throttled.replicas from the topics with kafka-configs.sh.'
+  return {
+    ...finding,
+    summary: `${finding.summary}. ${cause}`,
+    notes: { advice },
+    facts: { ...finding.facts, cause },
+  }
 }
 
 /** Creates rules that are evaluated for every broker, including brokers that are down. */

@@ -1,5 +1,5 @@
 import type { AlertFacts } from '../records/alerts.ts'
-import type { AlertRecord, AlertState, Severity } from '../records.ts'
+import { type AlertRecord, type AlertState, type Severity, severityRanks } from '../records.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
 import { hashOf } from './hash.ts'
 import type { Finding, Notes, Rule } from './rule.ts'
@@ -63,7 +63,16 @@ export function step(
   const transitions: AlertRecord[] = []
   const seen = new Set<string>()
   for (const { rule, findings } of found) {
-    for (const { labels: own, summary, value = null, isExcused, isUrgent, notes, facts = {} } of findings) {
+    for (const {
+      labels: own,
+      summary,
+      value = null,
+      isExcused,
+      isUrgent,
+      maxSeverity,
+      notes,
+      facts = {},
+    } of findings) {
       const labels = { cluster, ...own }
       const fingerprint = hashOf(`${rule.name} ${JSON.stringify(Object.entries(labels).sort())}`)
       if (isExcused && open[fingerprint]?.state !== 'firing') continue
@@ -83,6 +92,8 @@ export function step(
       const waitMs = rule.forSeconds * 1000 + delayMs
       const isDue = alert.state === 'pending' && (isUrgent || nowMs - sinceOf(alert) >= waitMs)
       if (isDue) Object.assign(alert, { state: 'firing', firedAt: wallMs, severity: rule.severity })
+      if ((isDue || isNew) && maxSeverity && severityRanks[maxSeverity] < severityRanks[rule.severity])
+        alert.severity = maxSeverity
       if (alert.state === 'firing' && value !== null) alert.peak = Math.max(alert.peak ?? value, value)
       if (isDue || isNew) transitions.push(recordOf(fingerprint, alert, alert.state, rule, wallMs))
     }

@@ -1,12 +1,13 @@
 import { probeSessionTimeoutMs } from '../records/servers.ts'
 import type { LogRecord, Severity } from '../records.ts'
-import { activityOf, blamed, busiestAt, expiredWithin, ownersOf } from './culprits.ts'
+import { activityOf, blamed, creatorBelow, expiredWithin, ownersOf } from './culprits.ts'
+import { costlyExpiries, noticeable, stormExpiries, supersededWithin, unrecovered } from './expiries.ts'
 import { afterAnyPrefix } from './phrases.ts'
 import type { Relations } from './relations.ts'
 import { harm, onceFiring, remark, slow } from './relations.ts'
 import { type Finding, howOften, type Rule } from './rule.ts'
 import { statementsOf } from './statements.ts'
-import type { View } from './view.ts'
+import { maxTimes, type View } from './view.ts'
 
 /** Raises an alert when a server logs many entries of one kind within a time window. */
 export interface LogPattern extends Relations, Pick<Rule, 'followsSuspension'> {
@@ -29,6 +30,15 @@ export interface LogPattern extends Relations, Pick<Rule, 'followsSuspension'> {
   advice: string
   /** Returns more specific advice for the newest message, if there is any. */
   adviceFor?(last: string): string | undefined
+  /** Completes the documented condition, if `isHarmless` narrows it. */
+  unless?: string
+  /** Whether the entries at these times are everyday untidiness, which starts no alert. */
+  isHarmless?(
+    times: readonly number[],
+    view: View,
+    limits: { atLeast: number; withinSeconds: number },
+    last: string,
+  ): boolean
   /** Adds the client or the znode that is to blame. */
   blame?(finding: Finding, last: string, view: View): Finding
 }
@@ -129,6 +139,10 @@ function isOtherFatalError(record: LogRecord): boolean {
   )
 }
 
+const isBrokerRefusal = (text: string) => text.includes('Rejected connection from')
+const minRefusals = 10
+const minRefusingMs = 10_000
+
 const announcesExpiry = message(/^Expiring session 0x/)
 
 export function isProbeExpiry({ message: text }: LogRecord): boolean {
@@ -138,7 +152,7 @@ export function isProbeExpiry({ message: text }: LogRecord): boolean {
 /** Blames the client whose address a message has, as in `/10.0.0.9:52114` or `/[::1]:52114`. */
 function blameAddress(finding: Finding, last: string): Finding {
   const [, ...forms] =
-    /\/(?:(\d+\.\d+\.\d+\.\d+)|\[([\da-f:%\w]+)\]|([\da-f]*:[\da-f:]+)(?= - max))/i.exec(last) ?? []
+    /\/(?:(\d+\.\d+\.\d+\.\d+)|\[([\da-f:%\w]+)\]|([\da-f]*:[\da-f:]+)(?= - max|, address))/i.exec(last) ?? []
   const client = forms.find(Boolean)
   if (client === undefined) return finding
   const summary = finding.summary.includes(client)
@@ -152,7 +166,11 @@ function blameAddress(finding: Finding, last: string): Finding {
 }
 
 function blameOwners(finding: Finding, _: string, view: View): Finding {
-  const owners = ownersOf(expiredWithin(view, 70))
+  const expired = noticeable(expiredWithin(view, 70))
+  const lost = unrecovered(expired)
+  const owners = ownersOf(
+    2 * lost.length > expired.length || expired.length <= stormExpiries ? lost : expired,
+  )
   return blamed(
     { ...finding, notes: { detail: owners?.detail } },
     owners,
@@ -165,7 +183,8 @@ function blameOwners(finding: Finding, _: string, view: View): Finding {
 function blameQuota(finding: Finding, last: string, view: View): Finding {
   const path = /quota exceeded: (\/\S*)/i.exec(last)?.[1]
   if (path === undefined) return finding
-  const client = busiestAt(activityOf(view), path)
+  const [, unit, used] = /\b(count|bytes)=(\d+)/.exec(last) ?? []
+  const client = creatorBelow(activityOf(view), path, unit === 'bytes' ? 'bytes' : 'znodes', Number(used))
   const summary = client === undefined ? finding.summary : `${finding.summary}, mostly written by ${client}`
   return {
     ...finding,
@@ -182,7 +201,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     matches: message(/^fsync-ing the write ahead log/),
     summarize: count => `waited over a second for its disk, ${howOften(count)} in the last minute`,
     followsSuspension: true,
-    causes: ['stall'],
+    causes: ['stall', 'slow disk'],
     impact: harm(16, slow('Writes to ZooKeeper')),
     silencedBy: 'own process',
     advice:
@@ -195,6 +214,10 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     // Wait for the servers to name the clients, and for EphemeralsDrop, which says more.
     forSeconds: 4,
     matches: record => announcesExpiry(record) && !isProbeExpiry(record),
+    unless: `fewer than \`atLeast\` of these sessions had ephemeral znodes that are still missing, and at most ${stormExpiries} expired without a successor`,
+    isHarmless: (times, view, { atLeast, withinSeconds }) =>
+      times.length - supersededWithin(view, withinSeconds + 10) <= stormExpiries &&
+      (costlyExpiries(view, withinSeconds + 10) ?? atLeast) < atLeast,
     blame: blameOwners,
     summarize: count => `expired ${count} client sessions in the last minute`,
     reports: { failure: 'sessions', depth: 51 },
@@ -211,13 +234,25 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'Clients sent no heartbeat within their session timeout. Either they are stalling (garbage collection, overload) or the network is.',
   },
   TooManyConnections: {
-    entry: '"Too many connections"',
+    entry: '"Too many connections" or "Rejected connection from"',
     severity: 'warning',
-    matches: message(/^(?:Error accepting new connection: )?Too many connections/),
+    matches: message(
+      /^(?:(?:Error accepting new connection: )?Too many connections|Rejected connection from \S+ address already has)/,
+    ),
+    unless: `a broker has refused fewer than ${minRefusals} connections, or only within ${minRefusingMs / 1000} seconds`,
+    // Kafka's clients retry every second, so an application that needs its connection is refused again and again.
+    isHarmless: (times, _, __, last) =>
+      isBrokerRefusal(last) &&
+      (times.length < minRefusals || (times.at(-1)! - times[0]! < minRefusingMs && times.length < maxTimes)),
+    adviceFor: last =>
+      isBrokerRefusal(last)
+        ? 'One address has as many connections as max.connections.per.ip allows. Look for an application that creates clients without closing them, or raise the limit for that address in max.connections.per.ip.overrides.'
+        : undefined,
     blame: blameAddress,
     summarize: (_, last) => `refuses a client: ${last}`,
     reports: { failure: 'connections', depth: 60 },
-    causes: [],
+    // A client that one server refuses tries the others.
+    causes: ['connections'],
     impact: harm(
       38,
       onceFiring(

@@ -18,12 +18,14 @@ export function logRule(name: string, pattern: LogPattern): Rule {
     summarize,
     matches,
     adviceFor,
+    unless,
+    isHarmless,
     blame,
     ...declared
   } = pattern
   return rule({
     name,
-    when: `a server or broker has logged ${entry} at least \`atLeast\` times within \`withinSeconds\` seconds`,
+    when: `a server or broker has logged ${entry} at least \`atLeast\` times within \`withinSeconds\` seconds${unless ? `, unless ${unless}` : ''}`,
     ...declared,
     thresholds: { atLeast, withinSeconds },
     counts: matches,
@@ -31,12 +33,14 @@ export function logRule(name: string, pattern: LogPattern): Rule {
       Object.entries(view.events).flatMap(([key, { times, last }]) => {
         if (!key.startsWith(`${name} `)) return []
         const server = key.slice(name.length + 1)
-        const value = times.filter(ts => view.nowMs - ts < limits.withinSeconds * 1000).length
+        const recent = times.filter(ts => view.nowMs - ts < limits.withinSeconds * 1000)
+        const value = recent.length
         if (value < limits.atLeast || (isAboutThisRun && hasEnded(view, server, times.at(-1)!))) return []
         const finding = {
           labels: { server },
           summary: `${server} ${summarize(value, last)}`,
           value,
+          isExcused: isHarmless?.(recent, view, limits, last) ?? false,
           notes: { advice: adviceFor?.(last) },
         }
         return blame?.(finding, last, view) ?? finding

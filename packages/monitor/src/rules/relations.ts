@@ -8,9 +8,17 @@ import type { View } from './view.ts'
 /**
  * The kinds of failure that raise several alerts. `disk` is a full disk, which also causes everything that
  * `zookeeper` and `kafka` cause. `stall` is an ensemble that completes no write, which also causes everything
- * that `zookeeper` causes. `sessions`, `connections` and `logins` are failures of ZooKeeper's clients.
+ * that `zookeeper` causes. `slow disk` is a transaction log for which requests queue up. `sessions`, `connections` and `logins` are failures of ZooKeeper's clients.
  */
-export type Failure = 'disk' | 'stall' | 'zookeeper' | 'kafka' | 'sessions' | 'connections' | 'logins'
+export type Failure =
+  | 'disk'
+  | 'stall'
+  | 'slow disk'
+  | 'zookeeper'
+  | 'kafka'
+  | 'sessions'
+  | 'connections'
+  | 'logins'
 
 /** Chooses between the present and the past form of a verb. */
 export type Tense = (present: string, past: string) => string

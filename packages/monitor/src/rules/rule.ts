@@ -16,6 +16,8 @@ export interface Finding {
   isExcused?: boolean
   /** The alert fires without waiting for `forSeconds`. */
   isUrgent?: boolean
+  /** Set if this finding is less severe than the rule's other findings. */
+  maxSeverity?: Severity
   notes?: Notes
   facts?: AlertFacts
 }
@@ -84,7 +86,9 @@ interface Measurement<Subject> extends Declaration {
    */
   threshold?: number
   /** Whether the alert fires without waiting for `forSeconds`. */
-  isUrgent?(subject: Subject, value: number): boolean
+  isUrgent?(subject: Subject, value: number, view: View): boolean
+  /** Whether the finding starts no alert for now. */
+  isExcused?(view: View): boolean
   read(subject: Subject, view: View): number | undefined
   /** Returns the alert's summary, to which the server's or broker's name is prepended. */
   summarize(value: number, subject: Subject): string
@@ -98,7 +102,7 @@ export function thresholdRules<Subject extends { name: string }>(
   label: 'server' | 'broker',
   subjectsIn: (view: View) => Subject[],
 ) {
-  return ({ threshold = 0, isUrgent, read, summarize, ...declared }: Measurement<Subject>): Rule =>
+  return ({ threshold = 0, isUrgent, isExcused, read, summarize, ...declared }: Measurement<Subject>): Rule =>
     rule({
       ...declared,
       thresholds: { above: threshold },
@@ -111,7 +115,8 @@ export function thresholdRules<Subject extends { name: string }>(
             labels: { [label]: subject.name },
             summary,
             value,
-            isUrgent: isUrgent?.(subject, value) ?? false,
+            isUrgent: isUrgent?.(subject, value, view) ?? false,
+            isExcused: isExcused?.(view) ?? false,
           }
         }),
     })

@@ -1,18 +1,21 @@
+import { probeWriteShare } from '../records/servers.ts'
 import type { MetricsRecord } from '../records.ts'
 import {
-  busiestClient,
+  atConnectionLimit,
   expiredWithin,
   largestSubtree,
   mostConnected,
   mostWatching,
   naming,
   ownersOf,
+  risenClient,
 } from './culprits.ts'
+import { expiriesOn, noticeable, supersededWithin } from './expiries.ts'
 import { harm, onceFiring, remark, slow } from './relations.ts'
 import { type Finding, fullRatio, percent, type Rule, rule, thresholdRules } from './rule.ts'
 import { logStallOf, stallOf } from './stalls.ts'
 import { increase, isSettled, serving, type View } from './view.ts'
-import { ephemeralsDrop, expiriesOn, largeAnswers } from './znode-rules.ts'
+import { ephemeralsDrop, largeAnswers } from './znode-rules.ts'
 
 type Reading = (record: MetricsRecord, view: View) => number | undefined
 
@@ -32,15 +35,47 @@ const rose =
   (name: Parameters<typeof increase>[2]): Reading =>
   (record, view) =>
     increase(view, record.server, name, minutes5)
+/** A run of very slow fsyncs that lasts this long is no hiccup. */
+const slowRunMs = 15_000
+/** The probe's counter and a server's zxid are sampled at different moments, and `top` opens sessions, too. */
+const uncertainWrites = 6
+
 /** Mean of the values measured in the last minute. */
-const recentMean =
-  (name: 'latency' | 'fsynctime'): Reading =>
-  (record, view) => {
-    const count = increase(view, record.server, `cnt_${name}`, 60)
-    // On an idle ensemble, the monitor's own probe would be the only client that waits.
-    const ofProbe = increase(view, record.server, 'probe_requests', 60)
-    return count <= ofProbe ? 0 : increase(view, record.server, `sum_${name}`, 60) / count
-  }
+function recentMean(view: View, server: string, name: 'latency' | 'fsynctime'): number {
+  const count = increase(view, server, `cnt_${name}`, 60)
+  return count === 0 ? 0 : increase(view, server, `sum_${name}`, 60) / count
+}
+
+/** On an idle ensemble, the monitor's own probe is the only client that waits. */
+function hasClients(view: View, server: string): boolean {
+  return increase(view, server, 'cnt_latency', 60) > increase(view, server, 'probe_requests', 60)
+}
+
+function hasWriters(view: View, server: string): boolean {
+  // One fsync of a slow disk covers many transactions.
+  const writes = Math.max(
+    increase(view, server, 'zxid_counter', 60),
+    increase(view, server, 'cnt_fsynctime', 60),
+  )
+  return writes > probeWriteShare * increase(view, server, 'probe_requests', 60) + uncertainWrites
+}
+
+/** A very slow disk also delays readers, whose sessions and `sync` requests wait for it. */
+const fsyncTime: Reading = ({ server }, view) => {
+  const run = view.slowDisks[server]
+  const isFelt =
+    hasWriters(view, server) ||
+    (run !== undefined && serving(view).some(other => hasClients(view, other.server)))
+  return isFelt ? Math.max(recentMean(view, server, 'fsynctime'), run?.meanMs ?? 0) : 0
+}
+
+/** Whether a disk has just become very slow. Its symptoms then wait for DiskSlow, which says more. */
+function awaitsDiskSlow({ slowDisks, nowMs }: View): boolean {
+  return Object.values(slowDisks).some(({ firstMs }) => nowMs - firstMs < slowRunMs)
+}
+
+const busiestClient: Parameters<typeof naming>[0] = (activity, { labels }, view) =>
+  risenClient(activity, labels!.server, view)
 const mebibytes = (bytes: number) => `${Math.round(bytes / 2 ** 20)} MiB`
 
 /** Rules that are evaluated per server. */
@@ -74,7 +109,8 @@ export const serverRules: readonly Rule[] = [
       threshold: 10,
       read: value('outstanding_requests'),
       summarize: count => `has ${count} requests waiting`,
-      causes: ['zookeeper'],
+      isExcused: awaitsDiskSlow,
+      causes: ['zookeeper', 'slow disk'],
       impact: remark(
         25,
         onceFiring(
@@ -93,9 +129,9 @@ export const serverRules: readonly Rule[] = [
       severity: 'warning',
       forSeconds: 60,
       threshold: 100,
-      read: recentMean('latency'),
+      read: ({ server }, view) => (hasClients(view, server) ? recentMean(view, server, 'latency') : 0),
       summarize: ms => `took ${Math.round(ms)} ms for a request on average in the last minute`,
-      causes: ['zookeeper'],
+      causes: ['zookeeper', 'slow disk'],
       impact: harm(12, slow('Writes to ZooKeeper')),
       silencedBy: 'own process',
       advice: 'Check the disk first (FsyncSlow, DiskSlow), then the load and the network.',
@@ -108,7 +144,7 @@ export const serverRules: readonly Rule[] = [
     // Wait before firing, to find out whether the request was slow because of a leader election.
     forSeconds: 30,
     thresholds: { ticks: 2, withinSeconds: 300 },
-    causes: ['zookeeper'],
+    causes: ['zookeeper', 'slow disk'],
     impact: remark(
       20,
       onceFiring(
@@ -132,13 +168,16 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'DiskSlow',
-    when: 'the mean fsync time of a server in the last minute exceeds `above` milliseconds; immediately if one write of its log has taken 10 seconds',
+    when: 'the mean fsync time of a server in the last minute exceeds `above` milliseconds, unless only the monitor’s probe waits; immediately if fsyncs have taken 100 milliseconds for 15 seconds, or if one write of its log has taken 10 seconds',
     severity: 'warning',
     forSeconds: 120,
     threshold: 20,
-    isUrgent: record => logStallOf(record) >= hungMs,
+    isUrgent: (record, _, { slowDisks }) => {
+      const { firstMs = 0, lastMs = 0 } = slowDisks[record.server] ?? {}
+      return logStallOf(record) >= hungMs || lastMs - firstMs >= slowRunMs
+    },
     read: (record, view) => {
-      if (logStallOf(record) < hungMs / 2) return recentMean('fsynctime')(record, view)
+      if (logStallOf(record) < hungMs / 2) return fsyncTime(record, view)
       // EnsembleStalled names the disks that stop the whole ensemble.
       return stallOf(view, serving(view)) === null ? logStallOf(record) : undefined
     },
@@ -146,7 +185,8 @@ export const serverRules: readonly Rule[] = [
       logStallOf(record) === ms
         ? `has waited ${Math.round(ms / 1000)} s for the disk of its transaction log in ${record.settings?.dataLogDir ?? 'dataLogDir'}`
         : `takes ${Math.round(ms)} ms to write to disk`,
-    causes: ['stall'],
+    reports: { failure: 'slow disk', depth: 45 },
+    causes: ['stall', 'slow disk'],
     impact: harm(14, slow('Writes to ZooKeeper')),
     silencedBy: 'own process',
     advice: 'Every write waits for the disk. Put the transaction log (dataLogDir) on a dedicated disk.',
@@ -191,7 +231,7 @@ export const serverRules: readonly Rule[] = [
       threshold: 10,
       read: value('pending_syncs'),
       summarize: count => `has ${Math.round(count)} syncs waiting`,
-      causes: ['stall'],
+      causes: ['stall', 'slow disk'],
       impact: remark(
         22,
         onceFiring(verb => `The sync requests of clients ${verb('are', 'were')} slow`),
@@ -201,7 +241,7 @@ export const serverRules: readonly Rule[] = [
     }),
   ),
   naming(
-    mostConnected,
+    mostConnected('num_alive_connections'),
     above({
       name: 'ConnectionsHigh',
       when: 'a server has more than `above` client connections',
@@ -223,7 +263,7 @@ export const serverRules: readonly Rule[] = [
     }),
   ),
   naming(
-    mostConnected,
+    atConnectionLimit,
     above({
       name: 'ConnectionsRejected',
       when: 'a server has rejected more than `above` connections within 5 minutes',
@@ -243,15 +283,15 @@ export const serverRules: readonly Rule[] = [
     }),
   ),
   naming(
-    (_, __, view) => ownersOf(expiredWithin(view, minutes5)),
+    (_, __, view) => ownersOf(noticeable(expiredWithin(view, minutes5))),
     above({
       name: 'SessionsExpired',
-      when: 'a server has expired more than `above` sessions within 5 minutes',
+      when: 'a server has expired more than `above` sessions within 5 minutes, not counting sessions whose successors had already registered',
       severity: 'warning',
       threshold: 20,
       // Wait for EphemeralsDrop and SessionExpiryBurst, which say more.
       forSeconds: 10,
-      read: ({ server }, view) => expiriesOn(view, server, minutes5),
+      read: ({ server }, view) => expiriesOn(view, server, minutes5) - supersededWithin(view, minutes5),
       summarize: count => `expired ${count} sessions within five minutes`,
       causes: ['kafka', 'zookeeper', 'sessions', 'logins'],
       impact: remark(
@@ -281,7 +321,7 @@ export const serverRules: readonly Rule[] = [
     advice: 'A client has the wrong password, or somebody is guessing passwords.',
   }),
   naming(
-    mostConnected,
+    mostConnected('open_file_descriptor_count'),
     above({
       name: 'FileDescriptors',
       when: 'the share of its file descriptors that a server uses exceeds `above` (0 to 1)',
@@ -316,8 +356,7 @@ export const serverRules: readonly Rule[] = [
         ),
       ),
       silencedBy: 'own process',
-      advice:
-        'Startup and elections take longer. The Clients tab of the ZooKeeper page shows the largest subtrees.',
+      advice: 'Startup and elections take longer. Delete the znodes that nobody needs.',
     }),
   ),
   naming(

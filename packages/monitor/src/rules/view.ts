@@ -2,12 +2,13 @@ import type { Activity } from '../records/activity.ts'
 import type { ClusterChange } from '../records/clients.ts'
 import type { BrokerStatus, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '../records.ts'
 import { withChanges } from './changes.ts'
+import { followStalls, type Stalls, stallsFrom } from './commit-progress.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
 import { countEntry, countRequests, type EventRates } from './event-rates.ts'
 import { type DiskHistory, followDisk } from './forecast.ts'
 import { forgetLists } from './group-lists.ts'
 import { type LogEvidence, noteBrokerEvents, noteServerEvents } from './log-evidence.ts'
-import { statementsOf } from './statements.ts'
+import { followMembership, type Membership, membersOf } from './memberships.ts'
 import { type ErrorKinds, noteError, quotedError } from './new-errors.ts'
 import {
   followBroker,
@@ -18,11 +19,13 @@ import {
   presenceFrom,
 } from './presence.ts'
 import { noteRebalances, type Rebalance } from './rebalances.ts'
-import { followStalls, type Stalls, stallsFrom } from './commit-progress.ts'
+import { followFsyncs, type SlowRun } from './slow-disks.ts'
+import { statementsOf } from './statements.ts'
 import { disproves, isAftermath, type Suspension, stallCounters } from './suspension.ts'
+import { followLoad, type LoadPoint } from './usual-load.ts'
 
 /** Maximum number of timestamps kept per kind of log event: more than any threshold needs. */
-const maxTimes = 200
+export const maxTimes = 200
 const historyMs = 15 * 60_000
 const historyStepMs = 10_000
 
@@ -42,6 +45,7 @@ const tracked = [
   'probe_sessions_abandoned',
   'digest_mismatches_count',
   'sum_unavailable_time',
+  'zxid_counter',
   'cnt_fsynctime',
   'sum_fsynctime',
   'cnt_latency',
@@ -136,6 +140,9 @@ export interface View {
   stalls: Stalls
   /** The clients and paths of the ensemble, and when they were read. */
   activity: (Activity & { ts: number }) | null
+  usualLoad: LoadPoint[]
+  slowDisks: Dictionary<SlowRun>
+  memberships: Dictionary<Membership>
   /** When each server's largest response last grew. */
   largerReplyMs: Dictionary<number>
   /** The latest warning that each server has logged since it last served. */
@@ -195,7 +202,11 @@ export function viewFrom(cluster: string, expected: readonly string[], saved: Pa
     leaderChange: saved.leaderChange ?? null,
     wholeSince: saved.wholeSince ?? null,
     stalls: stallsFrom(saved.stalls),
-    activity: saved.activity ?? null,
+    // The activity that an earlier release has saved lacks some lists, and the next visit replaces it anyway.
+    activity: saved.activity?.lockouts === undefined ? null : saved.activity,
+    usualLoad: saved.usualLoad ?? [],
+    slowDisks: dictionary(),
+    memberships: dictionary(saved.memberships),
     largerReplyMs: dictionary(saved.largerReplyMs),
     syncWarnings: dictionary(saved.syncWarnings),
     presence,
@@ -275,6 +286,8 @@ export function applyMetrics(view: View, record: MetricsRecord): void {
   const { disk_free_bytes: freeBytes } = record.values
   if (freeBytes !== undefined) followDisk(view.disks, record.server, { ts: record.ts, freeBytes })
   followStalls(view.stalls, record, known)
+  followFsyncs(view.slowDisks, record, known)
+  followMembership(view, record)
   if (isServing(record)) delete view.syncWarnings[record.server]
   const { max_client_response_size: largest = 0 } = record.values
   if (largest > (known?.values.max_client_response_size ?? largest))
@@ -320,12 +333,17 @@ function followLeader(view: View, record: MetricsRecord): void {
   if (record.role === 'leader') view.leaderSeenMs = record.ts
   const isWhole =
     view.expected.every(name => isServing(view.servers[name])) &&
-    leaders(view).length === (view.expected.length > 1 ? 1 : 0)
+    leaders(view).length === (membersOf(view).length > 1 ? 1 : 0)
   if (!isWhole) view.wholeSince = null
   else view.wholeSince ??= record.ts
   // Once the ensemble has settled, forget the last leader change, so that a later follower failure is not
   // attributed to that change.
   if (view.wholeSince !== null && view.nowMs - view.wholeSince >= settledMs) view.leaderChange = null
+}
+
+export function applyActivity(view: View, record: Activity, ts: number): void {
+  view.activity = { ...record, ts }
+  followLoad(view.usualLoad, record, ts)
 }
 
 export function applyBrokers(view: View, record: BrokersRecord): void {

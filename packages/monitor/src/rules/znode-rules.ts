@@ -1,27 +1,16 @@
-import type { EndedSession } from '../records/activity.ts'
-import { activityOf, blamed, creatorBelow, expiredWithin, folderOf, ownersOf, shortened } from './culprits.ts'
+import type { Activity, EndedSession } from '../records/activity.ts'
+import { activityOf, blamed, creatorBelow, expiredWithin, ownersOf, shortened } from './culprits.ts'
+import { expiriesOn, isBackFromOverlap, unrecovered } from './expiries.ts'
 import { harm, onceFiring } from './relations.ts'
 import { counted, type Finding, percent, type Rule, rule } from './rule.ts'
-import { increase, serving, type View } from './view.ts'
+import { serving, type View } from './view.ts'
 
 /** The default of `jute.maxbuffer`. */
 const maxBufferBytes = 0xfffff
 const minEphemerals = 10
-/** A parent has recovered when it lacks less than this share of the children that it has lost. */
-const recoveredShare = 0.2
 /** A server lists at most this many sessions that have expired with znodes. */
 const maxListed = 200
 const hourMs = 3_600_000
-
-/** Leaves out the sessions whose znodes have been replaced, because their applications have come back. */
-function unrecovered(sessions: readonly EndedSession[]): EndedSession[] {
-  const byFolder = Map.groupBy(sessions, ({ path }) => folderOf(path!))
-  return [...byFolder.values()].flatMap(same => {
-    // The newest session comes first, and has the newest count.
-    const lacking = Math.max(...same.map(({ siblings }) => siblings)) - same[0]!.siblingsNow
-    return lacking > recoveredShare * same.length ? same : []
-  })
-}
 
 function lossOfKnownSessions(
   view: View,
@@ -37,10 +26,10 @@ function lossOfKnownSessions(
   const fresh = sum(sessions.filter(session => recent.has(session)))
   const value = lost / (remaining + lost)
   if (!(value > above / 4)) return []
-  const { text, detail, client, path } = ownersOf(sessions)!
+  const { text, detail, client, path } = ownersOf(sessions) ?? {}
   return [
     {
-      summary: `${counted(sessions.length, 'session')} expired, and ZooKeeper deleted ${counted(lost, 'ephemeral znode')}: ${text}`,
+      summary: `${counted(sessions.length, 'session')} expired, and ZooKeeper deleted ${counted(lost, 'ephemeral znode')}${text ? `: ${text}` : ''}`,
       value,
       isExcused: remaining + fresh < minEphemerals || !(fresh / (remaining + fresh) > above),
       notes: { detail, client, path },
@@ -73,18 +62,18 @@ function lossInCounts(view: View, server: string, remaining: number, above: numb
     'stale_sessions_expired' in values || view.expected.every(name => name in view.presence.logged)
   const wereClosed = isCounted && (expired === 0 || 2 * expired < sessionsGone)
   const summary = `ZooKeeper has lost ${percent(value)} of its ephemeral znodes`
-  return [{ summary, value, isExcused: wereClosed || !(shareOf(before) > above) }]
-}
-
-/** Counts the sessions that a server has expired, except those that the monitor's probe has abandoned. */
-export function expiriesOn(view: View, server: string, seconds: number): number {
-  const ofProbe = increase(view, server, 'probe_sessions_abandoned', seconds + 30)
-  return Math.max(0, increase(view, server, 'stale_sessions_expired', seconds) - ofProbe)
+  return [
+    {
+      summary,
+      value,
+      isExcused: wereClosed || isBackFromOverlap(view, server, remaining) || !(shareOf(before) > above),
+    },
+  ]
 }
 
 export const ephemeralsDrop: Rule = rule({
   name: 'EphemeralsDrop',
-  when: 'expired sessions have taken more than `above` (0 to 1) of at least 10 ephemeral znodes with them within a minute. The alert resolves when the znodes are back, or after an hour',
+  when: 'expired sessions have taken more than `above` (0 to 1) of at least 10 ephemeral znodes with them within a minute, and no other sessions have registered in their place. The alert resolves when the znodes are back, or after an hour',
   severity: 'warning',
   // The sessions of one failure expire over a few ticks.
   forSeconds: 3,
@@ -108,11 +97,13 @@ export const ephemeralsDrop: Rule = rule({
     const remaining = sample.values.ephemerals_count!
     const sinceMs = view.suspension?.recoveredMs ?? 0
     const sessions = expiredWithin(view, Math.min(hourMs, view.nowMs - sinceMs) / 1000).filter(
-      ({ path }) => path !== null,
+      ({ ephemerals }) => ephemerals > 0,
     )
-    const isListed = activityOf(view)?.known.includes('ended') === true && sessions.length < maxListed
+    // A list that is full of losses probably lacks further losses.
+    const isFull = sessions.length >= maxListed && unrecovered(sessions).length > maxListed / 2
+    const isListed = activityOf(view)?.known.includes('ended') === true && !isFull
     if (isListed) return lossOfKnownSessions(view, sessions, remaining, above)
-    const owners = ownersOf(sessions)
+    const owners = ownersOf(unrecovered(expiredWithin(view, 70)))
     return lossInCounts(view, sample.server, remaining, above).map(finding =>
       blamed({ ...finding, notes: { detail: owners?.detail } }, owners, ephemeralsDrop, view),
     )
@@ -141,38 +132,40 @@ export const largeAnswers: Rule = rule({
   needsWarmUp: true,
   find: (view, { above }) => {
     const activity = activityOf(view)
-    if (activity?.known.includes('largeReplies'))
-      return activity.largeReplies
-        .filter(({ bytes }) => bytes > above)
-        .slice(0, 1)
-        .map(({ path: whole, client: reader, isListing, bytes, size }) => {
-          const path = shortened(whole)
-          const creator = isListing ? creatorBelow(activity, whole) : undefined
-          const content = isListing ? `${size} children` : `${kibibytes(size)} of data`
-          const origin = creator === undefined ? '' : `, mostly created by ${creator}`
-          return {
-            summary: `${path} has ${content}${origin}, so ${reader} gets a response of ${kibibytes(bytes)}`,
-            value: bytes,
-            notes: { detail: `${isListing ? 'list' : 'read'} ${path}`, client: creator ?? reader, path },
-          }
-        })
+    const [reply] = activity?.largeReplies.filter(({ bytes }) => bytes > above) ?? []
+    if (reply !== undefined) return [listedReply(reply, activity)]
+    const withheld = activity?.withheldReplies ?? []
+    if (activity?.known.includes('largeReplies') && withheld.length === 0) return []
     // Servers report only the largest response since their start, so nothing shows that it has shrunk.
     return serving(view).flatMap(({ server, values: { max_client_response_size: value = 0 } }) => {
       const grewMs = view.largerReplyMs[server]
       if (grewMs === undefined || view.nowMs - grewMs > hourMs || !(value > above)) return []
+      const about = withheld.length === 0 ? '' : ' about a znode that the monitor may not read'
       const finding = {
         labels: { server },
-        summary: `${server} sent a response of ${kibibytes(value)}`,
+        summary: `${server} sent a response of ${kibibytes(value)}${about}`,
         value,
       }
-      const [folder] = activity?.paths.filter(({ ephemerals }) => ephemerals * 200 > value) ?? []
-      const path = folder && shortened(folder.path)
-      return blamed(
-        finding,
-        folder && { text: `${path} has ${folder.ephemerals} ephemeral children`, path },
-        largeAnswers,
-        view,
-      )
+      const client = withheld.length === 1 ? withheld[0]!.creator : null
+      const culprit =
+        client === null ? undefined : { text: `${client} has created most of its children`, client }
+      return blamed(finding, culprit, largeAnswers, view)
     })
   },
 })
+
+/** The client that asks for the znode is a victim, and is not named. */
+function listedReply(
+  { path: whole, isListing, bytes, size }: Activity['largeReplies'][number],
+  activity: Activity | null,
+): Finding {
+  const path = shortened(whole)
+  const client = isListing ? creatorBelow(activity, whole, 'children', size) : undefined
+  const content = isListing ? `${size} children` : `${kibibytes(size)} of data`
+  const origin = client === undefined ? '' : `, mostly created by ${client}`
+  return {
+    summary: `${path} has ${content}${origin}, so its readers get a response of ${kibibytes(bytes)}`,
+    value: bytes,
+    notes: { detail: `${isListing ? 'list' : 'read'} ${path}`, client, path },
+  }
+}

@@ -26,7 +26,7 @@ import {
 import { describeConfigs, errorCode } from '@vivarium/kafka-protocol'
 import type { Log } from '@vivarium/platform'
 import { getOrInsert, within } from '@vivarium/platform/internal/base'
-import type { ClusterChange } from '../../records/clients.ts'
+import type { ClusterChange, ReplicationThrottle } from '../../records/clients.ts'
 import type { BrokerStatus, LogRecord } from '../../records.ts'
 import { ChangeHistory } from './change-history.ts'
 import {
@@ -41,6 +41,7 @@ import {
   settingsIn,
   source,
 } from './differences.ts'
+import { throttleOf } from './replication-throttle.ts'
 
 const timeouts = { connectTimeoutMs: 2_000, requestTimeoutMs: 6 * 3_600_000, retryForMs: 0 }
 const roundWaitMs = 4_000
@@ -102,6 +103,10 @@ export class ChangeWatcher {
   /** The effective value of a topic's setting, if it has been read. */
   settingOf(topic: string, key: string): string | undefined {
     return this.#topics.get(topic)?.get(key)?.value ?? undefined
+  }
+
+  throttleOf(partitions: readonly string[]): ReplicationThrottle | undefined {
+    return throttleOf(partitions, this.#topics, this.#brokers)
   }
 
   noteLogEntry({ message }: LogRecord, ageMs: number): void {

@@ -12,6 +12,8 @@ const secretNames = /password|secret|jaas|credential|user\.info|[._](key|token)$
 const secretUrls = /:\/\/[^\s,]*[@?]/
 /** Every reassignment rewrites these lists, which have an entry for each replica. */
 const throttledReplicas = /\.throttled\.replicas$/
+/** Apache's brokers may call this setting sensitive and withhold its value, but still show that it is set. */
+const throttledRate = /\.replication\.throttled\.rate$/
 /** The broker's settings that stand in for `log.retention.ms`, in their order of precedence. */
 const retentionUnits = new Map([
   ['log.retention.ms', 1],
@@ -32,7 +34,7 @@ export function settingsIn(
   return new Map(
     configs
       .filter(
-        ({ name, isSensitive }) => !isSensitive && !secretNames.test(name) && !throttledReplicas.test(name),
+        ({ name, isSensitive }) => (!isSensitive && !secretNames.test(name)) || throttledRate.test(name),
       )
       .filter(({ value }) => !secretUrls.test(value ?? ''))
       .map(({ name, value, configSource }) => [name, { value, source: configSource }]),
@@ -100,7 +102,7 @@ export function settingDifferences(
     const level = Math.min(old.source, now.source)
     // An upgrade adds and removes settings, which nobody has changed.
     const isOfUpgrade = level === source.default && (old === unset || now === unset)
-    if (old.value === now.value || isOfUpgrade) return []
+    if (old.value === now.value || isOfUpgrade || throttledReplicas.test(setting)) return []
     // A default that a topic inherits is reported once, as a change of the brokers.
     if (kind === 'topic' && level !== source.topic) return []
     const isOfAll = level === source.allBrokers

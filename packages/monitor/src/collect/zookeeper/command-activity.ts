@@ -1,8 +1,8 @@
 import type { Address, Clock, Network } from '@vivarium/platform'
 import { getOrInsert, reportIfBug } from '@vivarium/platform/internal/base'
 import { fourLetterWord } from '@vivarium/zookeeper-client'
-import type { Activity, EndedSession } from '../../records/activity.ts'
-import { folderOf } from '../../rules/culprits.ts'
+import type { Activity } from '../../records/activity.ts'
+import { DumpedOwners } from './dumped-owners.ts'
 import { mergeActivity, noActivity } from './merge-activity.ts'
 
 export interface Asking {
@@ -15,8 +15,7 @@ const timeoutMs = 2_000
 /** A command that is not allowed, or whose answer is too large, is tried again after this time. */
 const retryMs = 10 * 60_000
 const maxRows = 100
-const maxEnded = 200
-const keptMs = 60 * 60_000
+const brokerRegistration = /\/brokers\/ids\/\d+$/
 const connectionLine =
   /^ \/\[?(\S+?)\]?:\d+\[\d+\]\(queued=\d+,recved=(\d+),sent=\d+(?:,sid=(0x\w+))?(?:.*?,to=(\d+))?/gm
 
@@ -35,11 +34,7 @@ export class CommandActivity {
   readonly #asking: Asking
   readonly #failures = new Map<string, { untilMs: number; text: string }>()
   #connections = new Map<string, Connection>()
-  /** The ephemeral znodes of each session. */
-  #owned = new Map<string, string[]>()
-  /** The last connection of each session that owns znodes. */
-  #owners = new Map<string, Connection>()
-  #ended: (Omit<EndedSession, 'agoMs' | 'siblingsNow'> & { atMs: number })[] = []
+  readonly #owners = new DumpedOwners()
   #readMs: number | null = null
 
   constructor(address: Address, asking: Asking) {
@@ -59,17 +54,19 @@ export class CommandActivity {
     const seconds = Math.max(1, (nowMs - (this.#readMs ?? nowMs)) / 1000)
     const before = this.#connections
     this.#connections = new Map()
+    const withoutSession: string[] = []
     for (const [, client, received, id, timeout] of cons?.matchAll(connectionLine) ?? [])
-      if (id !== undefined)
+      if (id === undefined) withoutSession.push(client!)
+      else
         this.#connections.set(id, {
           client: client!,
           received: Number(received),
           timeoutMs: Number(timeout ?? 0),
         })
-    if (dump !== null) this.#followOwners(ownedIn(dump), countExpired(this.#readMs ?? nowMs), nowMs)
+    if (dump !== null) this.#owners.follow(ownedIn(dump), this.#connections, nowMs)
     this.#readMs = nowMs
     const sessions = Array.from(this.#connections, ([id, { client, received }]) => {
-      const paths = this.#owned.get(id) ?? []
+      const paths = this.#owners.pathsOf(id)
       const requests = Math.max(0, received - (before.get(id)?.received ?? received)) / seconds
       return {
         id,
@@ -80,74 +77,53 @@ export class CommandActivity {
         ephemerals: paths.length,
         watches: 0,
         path: paths[0] ?? null,
+        isOwn: paths.slice(0, 2).some(path => brokerRegistration.test(path)),
       }
     })
     const idle = { requests: 0, bytes: 0, errors: 0, watches: 0 }
-    const folders = foldersOf(this.#owned)
-    const { clients, ...sorted } = mergeActivity([
+    const rowOf = (client: string, requests = 0, ephemerals = 0) => ({
+      ...idle,
+      client,
+      connections: 1,
+      requests,
+      ephemerals,
+      path: null,
+    })
+    const { clients, applications, ...sorted } = mergeActivity([
       {
         ...noActivity,
-        sessions,
-        clients: sessions.map(({ client, requests, ephemerals }) => ({
-          ...idle,
-          client,
-          connections: 1,
-          requests,
-          ephemerals,
-          path: null,
+        sessions: sessions.map(({ isOwn: _, ...session }) => session),
+        clients: [
+          ...sessions.map(({ client, requests, ephemerals }) => rowOf(client, requests, ephemerals)),
+          ...withoutSession.map(client => rowOf(client)),
+        ],
+        applications: sessions.map(({ client, requests, ephemerals, isOwn }) => ({
+          ...rowOf(isOwn ? '' : client, requests, ephemerals),
+          isOwn,
         })),
-        paths: Array.from(folders, ([path, ephemerals]) => ({ ...idle, path, ephemerals, client: null })),
+        paths: Array.from(this.#owners.folders, ([path, ephemerals]) => ({
+          ...idle,
+          path,
+          ephemerals,
+          client: null,
+        })),
       },
     ])
+    const busiest = <Row extends Activity['clients'][number]>(rows: Row[]) =>
+      rows.sort((a, b) => b.requests + b.connections - a.requests - a.connections).slice(0, maxRows)
     return {
       ...sorted,
-      clients: clients
-        .sort((a, b) => b.requests + b.connections - a.requests - a.connections)
-        .slice(0, maxRows),
+      clients: busiest(clients),
+      applications: busiest(applications),
       sessions: sorted.sessions.slice(0, maxRows),
       paths: sorted.paths.slice(0, maxRows),
-      ended: this.#ended.map(({ atMs, ...end }) => ({
-        ...end,
-        agoMs: nowMs - atMs,
-        siblingsNow: folders.get(folderOf(end.path!)) ?? 0,
-      })),
+      ended: this.#owners.ended(nowMs, countExpired),
       known: [
         ...(cons === null ? [] : (['clients', 'sessions'] as const)),
         ...(dump === null ? [] : (['ended'] as const)),
       ],
       missing: Array.from(this.#failures.values(), ({ text }) => text),
     }
-  }
-
-  #followOwners(owned: Map<string, string[]>, expired: number, atMs: number): void {
-    const gone = [...this.#owned].filter(([id]) => !owned.has(id))
-    // A session also leaves the dump when it deletes its last znode, but then it is still connected.
-    const ended = gone.filter(([id]) => !this.#connections.has(id))
-    const siblings = foldersOf(this.#owned)
-    // The commands do not say how a session has ended. The counter of expiries tells for most of them.
-    const isExpired = 2 * expired >= ended.length
-    const fresh = ended.slice(0, maxEnded).map(([id, paths]) => {
-      const { client = null, timeoutMs = 0 } = this.#owners.get(id) ?? {}
-      const path = paths[0]!
-      return {
-        id,
-        client,
-        isExpired,
-        timeoutMs,
-        ephemerals: paths.length,
-        path,
-        siblings: siblings.get(folderOf(path))!,
-        atMs,
-      }
-    })
-    this.#ended = [...fresh, ...this.#ended.filter(end => atMs - end.atMs < keptMs)].slice(0, maxEnded)
-    this.#owners = new Map(
-      owned.keys().flatMap((id): [string, Connection][] => {
-        const connection = this.#connections.get(id) ?? this.#owners.get(id)
-        return connection === undefined ? [] : [[id, connection]]
-      }),
-    )
-    this.#owned = owned
   }
 
   async #ask(word: 'cons' | 'dump'): Promise<string | null> {
@@ -181,11 +157,4 @@ function ownedIn(dump: string): Map<string, string[]> {
     else id = /^(0x\w+):$/.exec(line)?.[1]
   }
   return owned
-}
-
-function foldersOf(owned: ReadonlyMap<string, readonly string[]>): Map<string, number> {
-  const counts = new Map<string, number>()
-  for (const paths of owned.values())
-    for (const folder of paths.map(folderOf)) counts.set(folder, (counts.get(folder) ?? 0) + 1)
-  return counts
 }

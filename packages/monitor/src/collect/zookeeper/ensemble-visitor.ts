@@ -29,6 +29,8 @@ interface Visited {
   sample: MetricsRecord | null
   visitedMs: number
   isVisiting: boolean
+  /** Set if another server has reported a loss whose client only this server may know. */
+  isBehind: boolean
   report: { activity: Activity; atMs: number } | null
   /** Successful probes since the server's zxid last changed. */
   probesAtZxid: number
@@ -70,6 +72,7 @@ export class EnsembleVisitor {
           sample: null,
           visitedMs: Number.NEGATIVE_INFINITY,
           isVisiting: false,
+          isBehind: false,
           report: null,
           probesAtZxid: 0,
         },
@@ -134,7 +137,8 @@ export class EnsembleVisitor {
     const isHurried =
       nowMs < this.#hurryUntilMs || this.#probes.some(({ waitingMs }) => waitingMs > hurriedVisitMs)
     const due = free.filter(
-      ({ visitedMs }, index) =>
+      ({ visitedMs, isBehind }, index) =>
+        isBehind ||
         visitedMs === Number.NEGATIVE_INFINITY ||
         (isHurried ? nowMs - visitedMs >= hurriedVisitMs : index === 0 && nowMs >= this.#nextVisitMs),
     )
@@ -144,7 +148,8 @@ export class EnsembleVisitor {
 
   async #visit(server: Visited, signal: AbortSignal): Promise<Activity> {
     const { clock } = this.#world
-    const { probe, commands } = server
+    const { probe, commands, isBehind: isCatchingUp } = server
+    server.isBehind = false
     server.isVisiting = true
     server.visitedMs = clock.monotonicMs()
     const report = await probe?.attempt(signal)
@@ -161,15 +166,37 @@ export class EnsembleVisitor {
     server.isVisiting = false
     const nowMs = clock.monotonicMs()
     const maxAgeMs = 60_000 + visitMs * this.#servers.size
-    const reports = [...this.#servers.values()]
-      .flatMap(({ report }) => (report !== null && nowMs - report.atMs < maxAgeMs ? report : []))
+    const reports = [...this.#servers]
+      .flatMap(([name, { report }]) =>
+        report !== null && nowMs - report.atMs < maxAgeMs ? { name, ...report } : [],
+      )
       .sort((a, b) => b.atMs - a.atMs)
-    return mergeActivity(
+    const merged = mergeActivity(
       reports.map(({ activity, atMs }) => ({
         ...activity,
         ended: activity.ended.map(end => ({ ...end, agoMs: end.agoMs + nowMs - atMs })),
+        lockouts: activity.lockouts.map(row => ({
+          ...row,
+          sinceMs: row.sinceMs + nowMs - atMs,
+          agoMs: row.agoMs + nowMs - atMs,
+        })),
       })),
     )
+    if (!isCatchingUp) this.#askAboutLosses(merged, nowMs)
+    return {
+      ...merged,
+      clientsOf: Object.fromEntries(reports.map(({ name, activity }) => [name, activity.clients])),
+    }
+  }
+
+  /** Only the server to which a client was connected knows its address, and an alert should not fire without it. */
+  #askAboutLosses({ ended }: Activity, nowMs: number): void {
+    const loss = ended.find(
+      ({ isExpired, ephemerals, client }) => isExpired && ephemerals > 0 && client === null,
+    )
+    if (loss === undefined || loss.agoMs > 2 * visitMs) return
+    for (const server of this.#servers.values())
+      server.isBehind ||= !server.isVisiting && server.visitedMs < nowMs - loss.agoMs
   }
 
   #noteExpiries(source: 'logged' | 'counted', count: number): void {

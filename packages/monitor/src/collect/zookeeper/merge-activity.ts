@@ -2,11 +2,14 @@ import type { Activity } from '../../records/activity.ts'
 
 export const noActivity: Activity = {
   clients: [],
+  applications: [],
   paths: [],
   sessions: [],
   subtrees: [],
   creators: [],
   largeReplies: [],
+  withheldReplies: [],
+  lockouts: [],
   ended: [],
   known: [],
   missing: [],
@@ -33,17 +36,31 @@ function combined<Row>(
   return Array.from(Map.groupBy(rows, keyOf).values(), combine)
 }
 
+/** The earlier rate is unknown unless every server knows its part. */
+function sumOfApplication(rows: Activity['applications']): Activity['applications'][number] {
+  const isKnown = rows.every(({ earlierRequests }) => earlierRequests !== undefined)
+  return { ...sum(rows), ...(!isKnown && { earlierRequests: undefined }) }
+}
+
+/** Servers of earlier releases do not tell applications from the cluster's own components. */
+function applicationsIn({ applications, clients }: Activity): Activity['applications'] {
+  return applications.length > 0 ? applications : clients.map(row => ({ ...row, isOwn: false }))
+}
+
 /**
  * Combines the reports of several servers, the newest first. Each server knows only its own clients, but all
  * know the same tree.
  */
 export function mergeActivity(reports: readonly Activity[]): Activity {
-  const all = <K extends keyof Activity>(key: K) =>
+  const all = <K extends Exclude<keyof Activity, 'clientsOf'>>(key: K) =>
     reports.flatMap<Activity[K][number]>(report => report[key])
   const busiest = (a: Load, b: Load) => b.requests - a.requests || weightOf(b) - weightOf(a)
   const subtrees = reports.find(report => report.subtrees.length > 0)?.subtrees ?? []
   return {
     clients: combined(all('clients'), row => row.client, sum).sort(busiest),
+    applications: combined(reports.flatMap(applicationsIn), row => row.client, sumOfApplication).sort(
+      busiest,
+    ),
     paths: combined(all('paths'), row => row.path, sum).sort(busiest),
     sessions: combined(
       all('sessions'),
@@ -57,10 +74,15 @@ export function mergeActivity(reports: readonly Activity[]): Activity {
       row => row.path,
       same => same[0]!,
     ).sort((a, b) => b.bytes - a.bytes),
+    withheldReplies: all('withheldReplies'),
+    lockouts: all('lockouts').sort((a, b) => b.denials - a.denials),
     ended: combined(
       all('ended'),
       row => row.id,
-      same => ({ ...same[0]!, client: same.find(row => row.client !== null)?.client ?? null }),
+      same => ({
+        ...(same.find(row => row.replaced) ?? same[0]!),
+        client: same.find(row => row.client !== null)?.client ?? null,
+      }),
     ).sort((a, b) => a.agoMs - b.agoMs),
     known: [...new Set(all('known'))],
     missing: [...new Set(all('missing'))],

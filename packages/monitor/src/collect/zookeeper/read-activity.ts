@@ -22,7 +22,7 @@ export const lacksCounts =
 /** Reads the report of the session's server. Returns null for one of Apache's servers. */
 export async function readReport(session: ZooKeeper, path: string = activityPath): Promise<Activity | null> {
   try {
-    const { data } = activityReport.safeParse(tryParseJson(String((await session.getData(path)).data)))
+    const { data } = activityReport.safeParse(tryParseJson(String(await readVirtual(session, path))))
     if (data === undefined)
       return { ...noActivity, missing: [`${activityPath} is not a report of a server.`] }
     return { ...data, known: Object.keys(data) as (keyof ActivityReport)[], missing: [] }
@@ -35,6 +35,18 @@ export async function readReport(session: ZooKeeper, path: string = activityPath
       missing: ['Clients and paths are unknown without the permission to read / and /zookeeper.'],
     }
   }
+}
+
+/** Reads a virtual znode, even if a client has stored a real znode at its path. */
+async function readVirtual(session: ZooKeeper, path: string): Promise<Uint8Array | null> {
+  try {
+    const { data, stat } = await session.getData(path)
+    // No transaction has created a virtual znode.
+    if (stat.czxid === 0n) return data
+  } catch (error) {
+    if (!(error instanceof ZooKeeperError) || error.code !== errorCode.NOAUTH) throw error
+  }
+  return (await session.getData(`${path}/virtual-${crypto.randomUUID()}`)).data
 }
 
 /** Asks every server of an ensemble, each through a session of its own, which stays open while it is used. */
@@ -101,6 +113,9 @@ export class ActivityReader implements AsyncDisposable {
         return { ...listed, missing: [...listed.missing, lacksCounts] }
       } catch (error) {
         if (!(error instanceof ZooKeeperError)) throw error
+        // A server that has lost data would refuse this session forever, and log that it does.
+        server.session = null
+        void session.close()
         return { ...noActivity, missing: [`The clients of ${address} are unknown: ${error.message}.`] }
       }
     })

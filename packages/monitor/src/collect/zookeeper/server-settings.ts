@@ -34,13 +34,17 @@ export class SettingsReader {
 export function readSettings(text: string): ServerSettings | null {
   const tickTime = /^tickTime=(\d+)$/m.exec(text)?.[1]
   if (tickTime === undefined) return null
-  const voters = [...text.matchAll(/^server\.(\d+)=(.*)$/gm)]
-    .filter(([, , rest]) => !rest!.includes(':observer'))
-    .map(([, id]) => Number(id))
+  const members = [...text.matchAll(/^server\.(\d+)=(.*)$/gm)]
+    .map(([, id, rest]) => ({ id: Number(id), isObserver: rest!.includes(':observer') }))
+    .sort((a, b) => a.id - b.id)
+  const observers = members.filter(({ isObserver }) => isObserver).map(({ id }) => id)
   const dataLogDir = /^dataLogDir=(.+)$/m.exec(text)?.[1]
+  const maxClientCnxns = Number(/^maxClientCnxns=(\d+)$/m.exec(text)?.[1])
   return {
     tickTime: Number(tickTime),
-    voters: voters.sort((a, b) => a - b),
+    voters: members.filter(({ isObserver }) => !isObserver).map(({ id }) => id),
     ...(dataLogDir && { dataLogDir }),
+    ...(observers.length > 0 && { observers }),
+    ...(maxClientCnxns > 0 && { maxClientCnxns }),
   }
 }

@@ -67,7 +67,7 @@ export class WriteProbe {
     const startMs = clock.monotonicMs()
     if (startMs < this.#notBeforeMs) return undefined
     this.#waitingSinceMs ??= startMs
-    this.requests += 5
+    this.requests += this.#world.writesZnode || this.hasLocalSessions ? 8 : 5
     let isFirstDial = true
     const connect: Network['connect'] = (...args) => {
       if (!isFirstDial) {
