@@ -48,6 +48,7 @@ export interface Sample {
     server: string;
     role: $monitor.MetricsRecord['role'];
     latencyMs: number | null;
+    fsyncMs?: number | undefined;
     requestsPerSecond: number | null;
     connections: number | null;
 }

@@ -27,6 +27,8 @@ export interface Sample {
   role: MetricsRecord['role']
   /** Mean latency of the requests since then; null if there were none. */
   latencyMs: number | null
+  /** Mean duration of the fsyncs of the transaction log since then. Missing if there were none. */
+  fsyncMs?: number | undefined
   requestsPerSecond: number | null
   connections: number | null
 }

@@ -1,5 +1,6 @@
 import {
   causeInWords,
+  concernsZooKeeper,
   diagnose,
   episodeOf,
   isOutage,
@@ -23,6 +24,8 @@ export interface Statement {
   detail: string
   /** A shorter version of `text` for overview tiles, which show the numbers separately. */
   note?: string
+  /** Set if the statement only repeats an alert. */
+  repeatsAlert?: true
   href: string
 }
 
@@ -46,8 +49,8 @@ const saidByAlerts = {
 /** Describes the cluster's health, worst first. Stale data is never reported as healthy. */
 export function healthOf(live: Brief, nowMs: number, isStale = false, lacks?: Part): Statement[] {
   const firing = live.alerts.filter(({ state }) => state === 'firing').map(({ rule }) => rule)
-  const isNew = (part: keyof typeof saidByAlerts, { state }: Statement) =>
-    state === 'good' || !saidByAlerts[part].some(rule => firing.includes(rule))
+  const isNew = (part: keyof typeof saidByAlerts, { state, repeatsAlert }: Statement) =>
+    !repeatsAlert && (state === 'good' || !saidByAlerts[part].some(rule => firing.includes(rule)))
   const parts = partsOf(live, isStale, lacks).filter(part => isNew(part.name, part))
   const services = servicesOf(live, isStale).filter(({ rule }) => !firing.includes(rule))
   return [...alertStatements(live, nowMs), ...parts, ...services].sort(
@@ -178,7 +181,29 @@ export function stallIn(alerts: Brief['alerts']): string | null {
   return alerts.find(({ rule }) => rule === 'EnsembleStalled')?.annotations.summary ?? null
 }
 
-function ensemble({ servers, alerts }: Brief): Finding {
+/** Describes an ensemble that has fallen apart; null for any other. */
+export function splitIn(alerts: Brief['alerts']): string | null {
+  return (
+    alerts.find(({ rule, state }) => rule === 'TwoLeaders' && state === 'firing')?.annotations.summary ?? null
+  )
+}
+
+/** An ensemble whose servers are all up is still not well while its own alerts fire. */
+function ensemble(live: Brief): Finding {
+  const ofServers = ensembleServers(live)
+  const names = live.servers.map(({ name }) => name)
+  const own = live.alerts.filter(
+    alert => alert.state === 'firing' && alert.severity !== 'info' && concernsZooKeeper(alert, names),
+  )
+  const split = own.find(({ rule }) => rule === 'TwoLeaders')
+  const worst = split ?? own.find(({ severity }) => severity === 'critical') ?? own[0]
+  if (worst === undefined || ofServers.state !== 'good') return ofServers
+  const state = worst.severity === 'critical' ? 'bad' : 'warn'
+  const note = split === undefined ? counted(own.length, 'alert') : 'Split brain'
+  return { ...finding(state, plainSummary(worst), plainSummary(worst)), note, repeatsAlert: true }
+}
+
+function ensembleServers({ servers, alerts }: Brief): Finding {
   const stall = stallIn(alerts)
   if (stall !== null)
     return { ...finding('bad', stall, 'No znode can be written'), note: 'Writes are stalled' }

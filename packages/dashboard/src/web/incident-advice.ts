@@ -78,11 +78,17 @@ export function stepsFor(
   })
 }
 
+/** The rules whose findings ZooKeeper's clients can cause, even if the alert names none of them. */
+const causedByClients =
+  /^(OutstandingRequests|LatencyHigh|PendingSyncs|Connections(High|Rejected)|FileDescriptors|ZnodeCount|DataSize|WatchCount|LargeAnswers|QuotaExceeded|EphemeralsDrop|SessionsExpired|SessionExpiryBurst)$/
+
 function actionFor(
   { rule, labels, annotations }: IncidentStatus['alert'],
   mayAdminister: boolean,
 ): Step['action'] {
-  if (mayAdminister && (annotations.client ?? annotations.path) !== undefined)
+  const hasCulprit =
+    (annotations.client ?? annotations.path) !== undefined && !labels.server?.startsWith('broker-')
+  if (mayAdminister && (hasCulprit || causedByClients.test(rule)))
     return { text: 'Show the clients', path: ['zookeeper', 'clients'] }
   if (labels.connector !== undefined) return { text: 'Show the connectors', path: ['connectors'] }
   if (labels.group !== undefined) return { text: 'Open the group', path: ['groups', labels.group] }

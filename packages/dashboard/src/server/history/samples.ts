@@ -14,13 +14,17 @@ export function sampleOf(record: MetricsRecord, before: MetricsRecord | null): S
   }
   const seconds = before === null ? 0 : (ts - before.ts) / 1000
   const received = rise('packets_received')
-  const count = rise('cnt_latency')
-  const sum = rise('sum_latency')
+  const meanOf = (name: string): number | null => {
+    const count = rise(`cnt_${name}`)
+    const sum = rise(`sum_${name}`)
+    return count === null || sum === null || count === 0 ? null : sum / count
+  }
   return {
     ts,
     server,
     role,
-    latencyMs: count === null || sum === null || count === 0 ? null : sum / count,
+    latencyMs: meanOf('latency'),
+    ...fsyncField(meanOf('fsynctime')),
     requestsPerSecond: received === null ? null : received / seconds,
     connections: values.num_alive_connections ?? null,
   }
@@ -53,9 +57,14 @@ export function thinned(samples: readonly Sample[], stepMs: number): Sample[] {
   return runs.map(run => ({
     ...run[0]!,
     latencyMs: mean(run.map(({ latencyMs }) => latencyMs)),
+    ...fsyncField(mean(run.map(({ fsyncMs }) => fsyncMs ?? null))),
     requestsPerSecond: mean(run.map(({ requestsPerSecond }) => requestsPerSecond)),
     connections: run.at(-1)!.connections,
   }))
+}
+
+function fsyncField(fsyncMs: number | null): Pick<Sample, 'fsyncMs'> {
+  return fsyncMs === null ? {} : { fsyncMs }
 }
 
 /** null if no value is known. */

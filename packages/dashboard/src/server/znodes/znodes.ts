@@ -36,6 +36,7 @@ export class Znodes {
   readonly #open: () => ZooKeeper
   readonly #log: Log
   #client: ZooKeeper | null = null
+  #isIntroduced = false
 
   constructor(open: () => ZooKeeper, log: Log) {
     this.#open = open
@@ -186,10 +187,18 @@ export class Znodes {
   }
 
   async #connected(): Promise<ZooKeeper> {
-    if (this.#client === null || !['connecting', 'connected'].includes(this.#client.state))
+    if (this.#client === null || !['connecting', 'connected'].includes(this.#client.state)) {
       this.#client = this.#open()
-    await this.#client.connected(connectTimeoutMs)
-    return this.#client
+      this.#isIntroduced = false
+    }
+    const client = this.#client
+    await client.connected(connectTimeoutMs)
+    if (!this.#isIntroduced) {
+      this.#isIntroduced = true
+      // A session that has read from the activity report counts as monitoring, not as an application.
+      await client.getData('/zookeeper/activity/0x0').catch(skipped)
+    }
+    return client
   }
 
   async close(): Promise<void> {

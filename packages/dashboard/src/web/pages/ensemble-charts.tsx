@@ -41,16 +41,24 @@ export function EnsembleCharts({ charts, error }: { charts: PastCharts | null; e
     )
   }
   return (
-    <Charts value={charts} error={error}>
-      {chart('Requests', sample => sample.requestsPerSecond, rate)}
-      {chart(
-        'Mean latency',
-        sample => sample.latencyMs,
-        ms,
-        alertsOf(['LatencyHigh', 'LatencyPeak', 'FsyncSlow', 'DiskSlow']),
-      )}
-      {chart('Connections', sample => sample.connections, shortCount, stopsAndStartsOf(names))}
-    </Charts>
+    <div class="two-by-two">
+      <Charts value={charts} error={error}>
+        {chart('Requests', sample => sample.requestsPerSecond, rate)}
+        {chart(
+          'Mean latency',
+          sample => sample.latencyMs,
+          ms,
+          alertsOf(['LatencyHigh', 'LatencyPeak', 'FsyncSlow', 'DiskSlow']),
+        )}
+        {chart(
+          'Mean fsync time',
+          sample => sample.fsyncMs ?? null,
+          ms,
+          alertsOf(['FsyncSlow', 'DiskSlow', 'EnsembleStalled']),
+        )}
+        {chart('Connections', sample => sample.connections, shortCount, stopsAndStartsOf(names))}
+      </Charts>
+    </div>
   )
 }
 

@@ -15,6 +15,7 @@ import {
   type State,
   type Statement,
   servicesOf,
+  splitIn,
 } from '../health.ts'
 import { cluster, firing, freshness, lacks, live, nowMs } from '../live.ts'
 import { isFetching } from '../quorum-health.ts'
@@ -228,15 +229,18 @@ function Tile(props: {
 }
 
 /** Returns the healthy count and the total count for each tile, such as servers, brokers and partitions. */
-function figuresOf({ servers, brokers: record, consumers }: Brief) {
+function figuresOf({ servers, alerts, brokers: record, consumers }: Brief) {
   const sum = (verdicts: readonly (keyof Brief['consumers'])[]) =>
     verdicts.reduce((total, verdict) => total + (consumers[verdict]?.count ?? 0), 0)
   const { voters = [], leaderId } = record?.quorum ?? {}
   const unhealthy = [record?.offline, record?.underReplicated, record?.stalled].map(
     trouble => trouble?.count ?? 0,
   )
+  // A server that has split off runs, but is lost to the ensemble.
+  const isInEnsemble = (role: string | undefined) =>
+    isRunning(role) && (role !== 'standalone' || splitIn(alerts) === null)
   return {
-    ensemble: [servers.filter(({ metrics }) => isRunning(metrics?.role)).length, servers.length],
+    ensemble: [servers.filter(({ metrics }) => isInEnsemble(metrics?.role)).length, servers.length],
     quorum: [leaderId === null ? 0 : voters.filter(isFetching).length, voters.length],
     brokers: [record?.brokers.filter(({ isUp }) => isUp).length, record?.brokers.length],
     partitions: [(record?.partitions ?? 0) - Math.max(...unhealthy), record?.partitions],

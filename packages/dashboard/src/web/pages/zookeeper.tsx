@@ -7,7 +7,7 @@ import { Badge } from '../components/mark.tsx'
 import { Empty, PageHead, Tabs } from '../components/page.tsx'
 import { Table } from '../components/table.tsx'
 import { count, dateTime, ms, span } from '../format.ts'
-import { isRunning, isServing, type State, stallIn } from '../health.ts'
+import { isRunning, isServing, type State, splitIn, stallIn } from '../health.ts'
 import { live, me, nowMs, samples } from '../live.ts'
 import { href } from '../location.ts'
 import { useCharts } from '../past-charts.ts'
@@ -20,12 +20,15 @@ import { ZooKeeperClients } from './zookeeper-clients.tsx'
 export function ZooKeeper({ view }: { view: string }) {
   const isTree = view === 'tree'
   const isClients = view === 'clients'
+  const alerts = live.value?.alerts ?? []
   return (
     <>
       <PageHead
         title="ZooKeeper"
         about={
-          isTree ? undefined : (stallIn(live.value?.alerts ?? []) ?? quorumInWords(live.value?.servers ?? []))
+          isTree
+            ? undefined
+            : (stallIn(alerts) ?? splitIn(alerts) ?? quorumInWords(live.value?.servers ?? []))
         }
       />
       <Tabs
