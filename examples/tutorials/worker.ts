@@ -4,6 +4,8 @@ import { leadershipOf, ServiceDirectory, SharedConfig } from 'vivarium/zookeeper
 const [name = 'alice', port = '7001'] = process.argv.slice(2)
 const servers = process.env.ZOOKEEPER ?? '127.0.0.1:2181,127.0.0.1:2182,127.0.0.1:2183'
 await using zk = await ZooKeeper.connect(servers, { sessionTimeoutMs: 10_000 })
+// Close the session on Ctrl-C. Otherwise its znodes stay until it expires.
+process.once('SIGINT', () => zk.close().then(() => process.exit()))
 console.log(`${name} runs as process ${process.pid}`)
 
 // Configuration: the third argument gives each setting its type and its default.
