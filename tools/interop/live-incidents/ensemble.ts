@@ -2,9 +2,10 @@
 // which applications connect.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { type Connection, createLog, type Disk, type Network, zookeeperLayout } from '@vivarium/platform'
 import { nodeDisk, nodeNetwork } from '@vivarium/platform/node'
 import { ZooKeeper, type ZooKeeperOptions } from '@vivarium/zookeeper-client'
@@ -25,6 +26,10 @@ export interface Member {
   embedded?: EmbeddedServer
   /** Makes durable writes hang, or lets them continue. */
   stallDisk?(isStalled: boolean): void
+  /** Makes every durable write take this much longer. */
+  slowDisk?(delayMs: number): void
+  /** Restarts the server with an empty data directory, with or without its `server.N` lines. */
+  restart?(options: { isStandalone: boolean }): Promise<void>
   /** Lets a firewall reject this server's connections to the quorum ports, or opens it again. */
   blockQuorumPorts?(isBlocked: boolean): void
 }
@@ -37,13 +42,15 @@ export interface EnsembleTarget {
 
 export const login = { username: 'billing', password: 'right' }
 
-function stallableDisk(): { disk: Disk; stallDisk(isStalled: boolean): void } {
+function faultyDisk() {
+  let delayMs = 0
   let gate: PromiseWithResolvers<void> | null = null
   const open: Disk['open'] = async (...args) => {
     const file = await nodeDisk.open(...args)
     const writeDurably = file.writeDurably.bind(file)
     file.writeDurably = async (...written) => {
       await gate?.promise
+      if (delayMs > 0) await delay(delayMs)
       return writeDurably(...written)
     }
     return file
@@ -52,7 +59,10 @@ function stallableDisk(): { disk: Disk; stallDisk(isStalled: boolean): void } {
     gate?.resolve()
     gate = isStalled ? Promise.withResolvers() : null
   }
-  return { disk: { ...nodeDisk, open }, stallDisk }
+  const slowDisk = (ms: number) => {
+    delayMs = ms
+  }
+  return { disk: { ...nodeDisk, open }, stallDisk, slowDisk }
 }
 
 function firewalledNetwork(ports: readonly number[]) {
@@ -92,10 +102,7 @@ export async function startMembers(parts: AsyncDisposableStack): Promise<Member[
   const members: Member[] = []
   for (const id of [1, 2, 3]) {
     const name = `server-${id}`
-    const folder = join(path, name)
     const logFile = join(path, `${name}.log`)
-    mkdirSync(join(folder, 'data'), { recursive: true })
-    writeFileSync(join(folder, 'data', 'myid'), `${id}`)
     const sink = (line: string) => appendFileSync(logFile, line)
     const log = createLog({
       layout: zookeeperLayout(() => `${id}`),
@@ -103,11 +110,10 @@ export async function startMembers(parts: AsyncDisposableStack): Promise<Member[
       wallMs: Date.now,
       name: 'QuorumPeerMain',
     })
-    const { disk, stallDisk } = stallableDisk()
+    const { disk, stallDisk, slowDisk } = faultyDisk()
     const { network, blockQuorumPorts } = firewalledNetwork(quorumPorts)
     const port = await freePort()
     const config = {
-      ...Object.fromEntries(lines),
       clientPort: port,
       initLimit: 10,
       syncLimit: 5,
@@ -116,9 +122,24 @@ export async function startMembers(parts: AsyncDisposableStack): Promise<Member[
       'java.security.auth.login.config': users,
       'authProvider.1': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
     }
-    const embedded = parts.use(await startServer({ folder, config, world: { disk, network, log } }))
+    const start = (isStandalone: boolean) => {
+      const folder = mkdtempSync(join(path, `${name}-`))
+      mkdirSync(join(folder, 'data'))
+      writeFileSync(join(folder, 'data', 'myid'), `${id}`)
+      const peers = Object.fromEntries(isStandalone ? [] : lines)
+      return startServer({ folder, config: { ...config, ...peers }, world: { disk, network, log } })
+    }
+    const member: Member = {
+      ...{ name, port, logFile, stallDisk, slowDisk, blockQuorumPorts },
+      embedded: await start(false),
+      async restart({ isStandalone }) {
+        await member.embedded![Symbol.asyncDispose]()
+        member.embedded = await start(isStandalone)
+      },
+    }
+    parts.defer(() => member.embedded![Symbol.asyncDispose]())
     parts.defer(() => stallDisk(false))
-    members.push({ name, port, logFile, embedded, stallDisk, blockQuorumPorts })
+    members.push(member)
   }
   await until(() => members.every(({ embedded }) => embedded!.server.role !== null))
   return members

@@ -13,7 +13,8 @@ import { until } from '../../../packages/test-support/src/until.ts'
 import { linesOf, pathOf, runProgram } from '../programs.ts'
 import type { EnsembleTarget } from './ensemble.ts'
 import { clusterWide, type LiveIncident, simultaneous } from './incidents.ts'
-import type { IncidentTarget } from './site.ts'
+import { type IncidentTarget, startWriter } from './site.ts'
+import { bystanderAddress, startBystander } from './zookeeper-incidents.ts'
 
 /** An alert has to fire within this time of the fault, and to resolve within this time of the repair. */
 const promisedMs = 30_000
@@ -24,6 +25,8 @@ interface Heard extends Pick<AlertRecord, 'labels' | 'annotations' | 'fingerprin
   status: string
   startsAt: string
   atMs: number
+  /** Alerts that came in one request have the same number. */
+  notification: number
   /** The rule of the incident to which the alert belongs. */
   incident: string
 }
@@ -37,7 +40,14 @@ export async function startPager(parts: AsyncDisposableStack): Promise<{ url: st
       alerts: Heard[]
       groupLabels: { alertname: string }
     }
-    heard.push(...alerts.map(alert => ({ ...alert, atMs: Date.now(), incident: groupLabels.alertname })))
+    heard.push(
+      ...alerts.map(alert => ({
+        ...alert,
+        atMs: Date.now(),
+        notification: heard.length,
+        incident: groupLabels.alertname,
+      })),
+    )
     response.end()
   })
   parts.use(server.listen(port, '127.0.0.1'))
@@ -108,18 +118,29 @@ async function examine<Site extends Pick<IncidentTarget, 'isApache' | 'origin'>>
     `resolved before the repair; ${course()}`,
   )
 
+  if (incident.pagesOnce)
+    assert.equal(new Set(heard.slice(earlier).map(alert => alert.notification)).size, 1, course())
+
   if (annotations.undo !== undefined)
     linesOf(await runProgram('sh', ['-c', `"$0"/${annotations.undo}`, pathOf('../../bin')]))
   await repair?.()
   const repairedMs = Date.now()
+  const { resolvesWithinMs = promisedMs } = incident
   const latest = () => [...new Map(own().map(alert => [alert.fingerprint, alert])).values()]
-  await until(() => latest().every(({ status }) => status === 'resolved'), course, 2 * promisedMs)
+  await until(() => latest().every(({ status }) => status === 'resolved'), course, 2 * resolvesWithinMs)
   const resolvedAfterMs = own().at(-1)!.atMs - repairedMs
   t.diagnostic(`resolved after ${resolvedAfterMs} ms`)
   await until(isServed, 'the client is not served after the repair')
   assert.ok(
-    atMs - injectedMs <= promisedMs && resolvedAfterMs <= promisedMs,
+    atMs - injectedMs <= promisedMs && resolvedAfterMs <= resolvesWithinMs,
     'the notifications came too late',
+  )
+}
+
+function assertUnnamed(heard: readonly Heard[], innocent: string): void {
+  assert.deepEqual(
+    heard.filter(({ annotations }) => JSON.stringify(annotations).includes(innocent)).map(inWords),
+    [],
   )
 }
 
@@ -154,7 +175,10 @@ export async function examineLiveIncidents(
     { name: 'unrelated', partitions: 1, replicationFactor: site.brokers.length },
   ])
   await t.test('at the same time', { concurrency: true }, async wave => {
+    await using parts = new AsyncDisposableStack()
+    await startWriter(site, parts, 'bystander', { partitions: 6, bytes: 5_000 })
     await Promise.all(simultaneous.map(incident => run(wave, incident)))
+    assertUnnamed(heard, 'bystander')
     const others = heard.filter(
       alert => alert.status === 'firing' && !simultaneous.some(incident => isAbout(incident, alert)),
     )
@@ -179,6 +203,8 @@ export async function examineEnsemble(
 ): Promise<void> {
   // Apache's servers show a session only if it exists during one of the monitor's visits.
   const observers = { heard, prepare: () => delay(site.isApache ? 16_000 : 3_000), withPage: lending(page) }
+  await using parts = new AsyncDisposableStack()
+  await startBystander(site, parts)
   for (const incidents of waves) {
     const title = incidents.map(({ labels }) => labels.alertname).join(', ')
     await t.test(title, { concurrency: true }, async wave => {
@@ -191,6 +217,7 @@ export async function examineEnsemble(
         .slice(earlier)
         .filter(alert => alert.status === 'firing' && !expected.includes(alert.incident))
       assert.deepEqual(others.map(inWords), [])
+      assertUnnamed(heard.slice(earlier), bystanderAddress)
     })
   }
 }

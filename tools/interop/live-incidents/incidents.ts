@@ -36,6 +36,10 @@ export interface LiveIncident<Site = IncidentTarget> {
   keepsServing?: true
   /** For how long the fault stays after its notification. */
   lastsMs?: number
+  /** Set if the rule averages over more time than an alert may usually take to resolve. */
+  resolvesWithinMs?: number
+  /** Set if the pager must get one notification, however many servers are affected. */
+  pagesOnce?: true
   /** Other rules whose condition the fault meets, too. */
   alsoRaises?: readonly string[]
   /** Further pages of the dashboard, each with a text that it must show. */

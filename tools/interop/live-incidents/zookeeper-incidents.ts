@@ -2,6 +2,7 @@
 // can blame the wrong one.
 import assert from 'node:assert/strict'
 import type { ZooKeeper, ZooKeeperOptions } from '@vivarium/zookeeper-client'
+import { permission } from '@vivarium/zookeeper-protocol'
 import { WireClient } from '../../../packages/test-support/src/wire-client.ts'
 import { java } from '../programs.ts'
 import { type EnsembleTarget, type Host, login, startHost } from './ensemble.ts'
@@ -47,6 +48,30 @@ function steadyLogins(
 async function steadyWrites(session: ZooKeeper, parts: AsyncDisposableStack, path: string, bytes = () => 10) {
   await session.createRecursive(path)
   return parts.use(new SteadyClient(() => session.setData(path, Buffer.alloc(bytes()))))
+}
+
+export const bystanderAddress = '127.0.0.99'
+
+/**
+ * Starts an innocent application that is busier than every culprit: it has many sessions, polls its
+ * configuration, and takes and releases locks all the time.
+ */
+export async function startBystander(site: EnsembleTarget, parts: AsyncDisposableStack): Promise<void> {
+  // The incidents take followers away, which would make the application a victim.
+  const leader = site.members.find(({ embedded }) => embedded?.server.role === 'leader') ?? site.members[0]!
+  const host = await startHost(parts, leader, bystanderAddress)
+  const sessions = Array.from({ length: 50 }, () =>
+    host.open({ renewsSession: true, sessionTimeoutMs: 40_000 }),
+  )
+  const [first] = sessions as [ZooKeeper]
+  await first.createRecursive('/shop/locks')
+  const lock = async (session: ZooKeeper) => {
+    const { path } = await session.create('/shop/locks/lock-', '', { mode: 'ephemeral-sequential' })
+    await session.delete(path)
+  }
+  const work = (session: ZooKeeper, index: number) =>
+    Promise.all([index < 2 && lock(session), session.getData('/shop')])
+  parts.use(new SteadyClient(() => Promise.all(sessions.map(work))))
 }
 
 /** These incidents happen at the same time, so each is noise for the others. */
@@ -179,6 +204,25 @@ export const carelessClients: readonly Incident[] = [
     },
   },
   {
+    name: 'a changed ACL locks an application out of its znode',
+    labels: { alertname: 'AccessDenied', severity: 'warning' },
+    impact: /^Access is denied to 127.0.0.18 on \/billing\/state$/,
+    cause: /^A changed ACL in ZooKeeper denies access to 127.0.0.18 on \/billing\/state$/,
+    blames: { client: '127.0.0.18', path: '/billing/state' },
+    pages: { 'zookeeper/clients': /127.0.0.18\s*denied by a changed ACL/ },
+    async stage(site, parts) {
+      const session = (await hostAt(site, parts, '127.0.0.18')).open()
+      const { isServed } = await steadyWrites(session, parts, '/billing/state')
+      const allow = (perms: number) =>
+        session.setAcl('/billing/state', [{ perms, id: { scheme: 'world', id: 'anyone' } }])
+      return {
+        isServed,
+        inject: () => allow(permission.READ | permission.ADMIN),
+        repair: () => allow(permission.ALL),
+      }
+    },
+  },
+  {
     name: 'a client has seen data that the ensemble no longer has',
     source: `${github}/python-zk/kazoo/issues/42`,
     labels: { alertname: 'ClientAhead' },
@@ -244,7 +288,7 @@ export const ensembleWide: readonly Incident[] = [
     labels: { alertname: 'LargeAnswers' },
     impact: /^Clients with the default jute.maxbuffer cannot list \/locks\/stock$/,
     cause:
-      /^\/locks\/stock has 25000 children, mostly created by 127.0.0.31, so 127.0.0.32 gets a response of \d+ KiB$/,
+      /^\/locks\/stock has 25000 children, mostly created by 127.0.0.31, so its readers get a response of \d+ KiB$/,
     blames: { client: '127.0.0.31', path: '/locks/stock' },
     alsoRaises: ['ZnodeCount', 'OutstandingRequests'],
     pages: { 'zookeeper/tree?path=/locks/stock': /Held by\s*127.0.0.31, session 0x/ },
@@ -280,6 +324,61 @@ export const ensembleWide: readonly Incident[] = [
           assert.ok(cause!.startsWith(follower.name))
           assert.match(advice, /do not start it/)
         },
+      }
+    },
+  },
+  {
+    name: 'every fsync takes 600 ms',
+    labels: { alertname: 'DiskSlow' },
+    impact: /^Writes to ZooKeeper are slow$/,
+    cause: /^server-\d takes \d+ ms to write to disk/,
+    keepsServing: true,
+    pagesOnce: true,
+    lastsMs: 20_000,
+    resolvesWithinMs: 75_000,
+    pages: { '': /ZooKeeper\s*3\s*\/ 3 up\s*\d alerts?/, zookeeper: 'Mean fsync time' },
+    async stage(site, parts) {
+      const session = (await hostAt(site, parts, '127.0.0.42')).open()
+      await session.createRecursive('/reports')
+      const slow = (delayMs: number) => site.members.map(({ slowDisk }) => slowDisk!(delayMs))
+      parts.defer(() => void slow(0))
+      return {
+        isServed: parts.use(new SteadyClient(() => session.getData('/reports'))).isServed,
+        inject: () => slow(600),
+        repair: () => slow(0),
+        verify: (_, { client }) => assert.equal(client, undefined),
+      }
+    },
+  },
+  {
+    name: 'a follower restarts without its server.N lines',
+    labels: { alertname: 'TwoLeaders', severity: 'critical' },
+    impact: /so locks do not exclude$/,
+    cause: /^server-\d serves as a standalone server, apart from the ensemble that server-\d leads$/,
+    // Clients that have seen the ensemble's data are refused by the empty server.
+    alsoRaises: ['ClientAhead'],
+    pages: { '': /2\s*\/ 3 up\s*Split brain/ },
+    async stage(site, parts) {
+      const follower = site.members.findLast(({ embedded }) => embedded!.server.role === 'follower')!
+      const other = site.members.find(member => member !== follower)!
+      const hosts = [
+        await startHost(parts, follower, '127.0.0.43'),
+        await startHost(parts, other, '127.0.0.44'),
+      ]
+      const hasOneWinner = async () => {
+        await using candidates = new AsyncDisposableStack()
+        const campaigns = hosts.map(host =>
+          candidates.use(host.open()).create('/election', '', { mode: 'ephemeral' }),
+        )
+        return (
+          (await Promise.allSettled(campaigns)).filter(({ status }) => status === 'fulfilled').length === 1
+        )
+      }
+      return {
+        isServed: hasOneWinner,
+        inject: () => follower.restart!({ isStandalone: true }),
+        repair: () => follower.restart!({ isStandalone: false }),
+        verify: (_, { summary }) => assert.ok(summary.startsWith(follower.name)),
       }
     },
   },

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { connect } from 'node:net'
 import { after, before, test } from 'node:test'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
@@ -6,7 +7,7 @@ import { startCluster, type TestCluster } from '@vivarium/testing'
 import { WireClient } from '../../../../packages/test-support/src/wire-client.ts'
 import { until } from '../../brokers.ts'
 import { CommandedConsumer } from './commanded-consumer.ts'
-import { EverydayApplications } from './everyday-applications.ts'
+import { EverydayApplications, UntidyApplications } from './everyday-applications.ts'
 import { MonitoredDay } from './monitored-day.ts'
 
 const partitions = 3
@@ -96,8 +97,9 @@ test('an hour of ordinary operation raises no alert', async () => {
 /** Lets five minutes pass, in which applications use ZooKeeper beside the brokers. */
 async function withApplications(meanwhile: () => unknown): Promise<void> {
   await using applications = new EverydayApplications(cluster.servers.map(({ address }) => address).join())
+  await using untidy = new UntidyApplications(cluster.leader.address)
   let tick = 0
-  await day.pass(300, () => Promise.all([meanwhile(), applications.work(++tick)]))
+  await day.pass(300, () => Promise.all([meanwhile(), applications.work(++tick), untidy.work(tick)]))
 }
 
 /**
@@ -175,6 +177,7 @@ const killed = async (members: readonly { kill(): Promise<void>; start(): Promis
   return () => Promise.all(members.map(member => member.start()))
 }
 const followers = () => cluster.servers.filter(({ role }) => role === 'follower')
+const refusedHost = '127.0.0.9'
 const addressOfLeader = () => cluster.leader.ports.client
 
 const faults: readonly Fault[] = [
@@ -282,6 +285,24 @@ const faults: readonly Fault[] = [
       return () => {
         for (const socket of sockets) socket.destroy()
       }
+    },
+  },
+  {
+    what: 'a host reaches max.connections.per.ip',
+    rule: 'TooManyConnections',
+    withinSeconds: 15,
+    begin: async () => {
+      const limitTo = (overrides: string) =>
+        new Admin(client).alterConfigs(
+          { type: 'broker', name: '' },
+          { 'max.connections.per.ip.overrides': overrides },
+        )
+      await limitTo(`${refusedHost}:0`)
+      return () => limitTo('')
+    },
+    meanwhile: async () => {
+      const port = Number(cluster.bootstrapServers[0]!.split(':')[1])
+      await once(connect({ host: '127.0.0.1', port, localAddress: refusedHost }).resume(), 'close')
     },
   },
   {

@@ -1,4 +1,12 @@
-import { ZooKeeper } from '@vivarium/zookeeper-client'
+import { setTimeout as delay } from 'node:timers/promises'
+import { parseConnectString, ZooKeeper } from '@vivarium/zookeeper-client'
+import { permission } from '@vivarium/zookeeper-protocol'
+import { until } from '../../../../packages/test-support/src/until.ts'
+import { WireClient } from '../../../../packages/test-support/src/wire-client.ts'
+
+const ephemeralSequential = 3
+/** Sessions expire in real time, while the monitor's simulated time stands still. */
+const killedTimeoutMs = 4_000
 
 /** Ordinary applications of ZooKeeper: service discovery, a configuration, a lock and a batch job. */
 export class EverydayApplications implements AsyncDisposable {
@@ -39,5 +47,63 @@ export class EverydayApplications implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#sessions.splice(0).map(session => session.close()))
+  }
+}
+
+/** Applications that are careless, but harm nobody. None of them has a shutdown hook. */
+export class UntidyApplications implements AsyncDisposable {
+  readonly #session: ZooKeeper
+  readonly #port: number
+  #instances: WireClient[] = []
+
+  constructor(address: string) {
+    this.#session = new ZooKeeper({ connect: address, logger: false, sessionTimeoutMs: 40_000 })
+    this.#port = parseConnectString(address).hosts[0]!.port
+  }
+
+  /** Does the work of five seconds. */
+  async work(tick: number): Promise<void> {
+    if (tick === 1) {
+      await this.#session.createRecursive('/services/cart')
+      await this.#session.createRecursive('/vault')
+      await this.#protectVault()
+    }
+    // One application looks for an optional znode, and another is denied a znode that it has never had.
+    await Promise.allSettled([
+      this.#session.getData('/features/beta'),
+      tick % 3 === 0 && this.#session.getData('/vault/key'),
+    ])
+    if (tick === 20) await this.#redeploy()
+  }
+
+  async #protectVault(): Promise<void> {
+    const acl = [{ perms: permission.ALL, id: { scheme: 'ip', id: '192.0.2.1' } }]
+    if ((await this.#session.getChildren('/vault')).children.length === 0)
+      await this.#session.create('/vault/key', '', { acl })
+  }
+
+  #startInstances(timeoutMs: number): Promise<WireClient[]> {
+    const start = async () => {
+      const instance = await WireClient.connect(this.#port, { timeoutMs })
+      await instance.create('/services/cart/instance-', 'host:8080', ephemeralSequential)
+      return instance
+    }
+    return Promise.all(Array.from({ length: 12 }, start))
+  }
+
+  /** Kills twelve instances and some scripts, starts new instances, and waits until the old sessions have expired. */
+  async #redeploy(): Promise<void> {
+    const scripts = Array.from({ length: 4 }, () =>
+      WireClient.connect(this.#port, { timeoutMs: killedTimeoutMs }),
+    )
+    const killed = [...(await Promise.all(scripts)), ...(await this.#startInstances(killedTimeoutMs))]
+    for (const { socket } of killed) socket.destroy()
+    await delay(killedTimeoutMs / 2)
+    this.#instances = await this.#startInstances(3_600_000)
+    await until(async () => (await this.#session.getChildren('/services/cart')).children.length === 12)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([this.#session.close(), ...this.#instances.map(instance => instance.closeSession())])
   }
 }
