@@ -84,3 +84,8 @@ test('a time with its zone identifies the instant', () => {
   const [day, time, offset] = formatZonedTime(instant).split(' ')
   assert.equal(Date.parse(`${day}T${time}${offset}`), instant)
 })
+
+test('an abbreviation of --encode does not collide with --encoding', async () => {
+  const { spec } = (await commands.get('kafka-console-producer')!.load()).run as Tool
+  assert.ok(parseOptions(underShortName(spec), ['--enc']).has('encode'))
+})

@@ -21,7 +21,8 @@ export const short: ShortSpec = {
     key: { short: 'k', argument: '<text>', about: 'The key of every record whose line has none.' },
     header: { short: 'H', argument: '<name=value>', isRepeatable: true, about: 'A header of every record.' },
     partition: { short: 'p', argument: '<number>', about: 'Write to this partition.' },
-    encode: { about: 'Read JSON, and encode it with the topic’s schema.' },
+    // `--enc` means this option rather than the newer --encoding.
+    encode: { about: 'Read JSON, and encode it with the topic’s schema.', yieldsAbbreviations: false },
     encoding: {
       argument: '<name>',
       about: 'The character encoding of the input, such as gbk, shift_jis or windows-1251.',
