@@ -14,8 +14,9 @@ import {
   type TopicPartition,
 } from '@vivarium/kafka-client'
 import { availableOffsets, partitionKey } from '@vivarium/kafka-client/internal'
-import { errorCode } from '@vivarium/kafka-protocol'
+import { coordinatorPartition, errorCode } from '@vivarium/kafka-protocol'
 import { partitionName, retiredProducerIds } from '@vivarium/kafka-protocol/internal'
+import { inParallel } from '../parallel.ts'
 
 /** A transaction that has stayed open for a moment, and that no coordinator is known to track. */
 export interface UntrackedTransaction extends TopicPartition {
@@ -29,6 +30,9 @@ export interface UntrackedTransaction extends TopicPartition {
 const settlingMs = 500
 /** The default of `transaction.max.timeout.ms`. */
 const maxTransactionMs = 15 * 60_000
+/** The default of `transaction.state.log.num.partitions`, for a user who may not describe that topic. */
+const defaultStatePartitions = 50
+const probeId = 'vivarium-mirror-probe'
 
 /** Returns the untracked transactions that hold back the last stable offsets of these partitions. */
 export async function findUntracked(
@@ -83,40 +87,79 @@ async function judge(
     one => one.openSince === stable.get(partitionKey(one)) && one.producerId < retiredProducerIds,
   )
   if (producers.length === 0) return new Map()
-  const listed = await admin.listTransactions({ producerIds: producers.map(({ producerId }) => producerId) })
-  const transactions = await admin.describeTransactions(listed.map(({ transactionalId }) => transactionalId))
+  const tracked = await trackedPartitions(admin, producers)
+  const unlisted = producers.filter(({ producerId }) => !tracked.has(producerId))
+  const forgotten = unlisted.length === 0 ? [] : await forgottenAmong(source, unlisted)
   const verdicts = new Map<string, boolean>()
   for (const producer of producers) {
     const key = partitionKey(producer)
-    const transaction = transactions.find(({ producerId }) => producerId === producer.producerId)
-    if (transaction === undefined) verdicts.set(key, await isForgotten(source, producer))
-    else if (!transaction.partitions.some(one => partitionKey(one) === key)) verdicts.set(key, true)
+    if (tracked.get(producer.producerId)?.has(key) === false) verdicts.set(key, true)
   }
+  for (const producer of unlisted) verdicts.set(partitionKey(producer), false)
+  for (const producer of forgotten) verdicts.set(partitionKey(producer), true)
   return verdicts
 }
 
-/** Whether a producer that no coordinator lists is really unknown, rather than hidden by an ACL or an outage. */
-async function isForgotten(source: Cluster, { lastTimestampMs }: ProducerInfo): Promise<boolean> {
+/** Returns the partitions in the transaction of each producer that a coordinator lists. */
+async function trackedPartitions(admin: Admin, producers: readonly ProducerInfo[]) {
+  const listed = await admin.listTransactions({ producerIds: idsOf(producers) })
+  const transactions = await admin.describeTransactions(listed.map(({ transactionalId }) => transactionalId))
+  return new Map(transactions.map(one => [one.producerId, new Set(one.partitions.map(partitionKey))]))
+}
+
+function idsOf(producers: readonly ProducerInfo[]): number[] {
+  return [...new Set(producers.map(({ producerId }) => producerId))]
+}
+
+/** Returns the unlisted producers that are really unknown, rather than hidden by an ACL, an outage or a failover. */
+async function forgottenAmong(source: Cluster, unlisted: readonly ProducerInfo[]): Promise<ProducerInfo[]> {
   const admin = new Admin(source)
-  const [states] = await source.refresh(['__transaction_state'])
-  if (states?.partitions.some(({ leader }) => leader < 0)) return false
-  const codeOf = (request: Promise<unknown>) =>
-    request.then(
-      () => errorCode.NONE,
-      (error: unknown) => {
-        if (error instanceof ServerError) return error.code
-        throw error
-      },
-    )
-  if (
-    (await codeOf(admin.describeAcls({ resourceType: 'TRANSACTIONAL_ID' }))) === errorCode.SECURITY_DISABLED
+  const statePartitions = async () => (await source.refresh(['__transaction_state']))[0]?.partitions ?? []
+  const before = await statePartitions()
+  if (before.some(({ leader }) => leader < 0)) return []
+  const acls = await admin.describeAcls({ resourceType: 'TRANSACTIONAL_ID' }).catch(error => {
+    if (error instanceof ServerError && error.code === errorCode.SECURITY_DISABLED) return null
+    throw error
+  })
+  if (acls === null && before.length === 0) return [...unlisted]
+  // An authorizer may have rules that it does not list, so the transaction must also be old.
+  const suspects = unlisted.filter(
+    ({ lastTimestampMs }) => acls === null || source.clock.wallMs() - lastTimestampMs > maxTransactionMs,
   )
+  if (suspects.length === 0) return []
+  // Age is not enough: producers choose their timestamps, and an ACL can hide a single id.
+  const guardedIds = (acls ?? []).map(({ resourceName, patternType }) =>
+    patternType === 'PREFIXED' ? resourceName + probeId : resourceName,
+  )
+  // A new coordinator lists nothing until it learns of its role, whereas a description waits for that.
+  const probes = probeOfEachCoordinator(before.length || defaultStatePartitions)
+  if (!(await canDescribe(admin, new Set([...guardedIds, ...probes])))) return []
+  const listed = await admin.listTransactions({ producerIds: idsOf(suspects) })
+  const after = await statePartitions()
+  if (after.some(({ leaderEpoch }, at) => leaderEpoch > (before[at]?.leaderEpoch ?? 0))) return []
+  const known = new Set(listed.map(({ producerId }) => producerId))
+  return suspects.filter(({ producerId }) => !known.has(producerId))
+}
+
+/** Returns a transactional id for each partition of `__transaction_state`. */
+function probeOfEachCoordinator(partitionCount: number): string[] {
+  const ids = new Map<number, string>()
+  for (let at = 0; ids.size < partitionCount; at++)
+    ids.set(coordinatorPartition(`${probeId}-${at}`, partitionCount), `${probeId}-${at}`)
+  return [...ids.values()]
+}
+
+/** Whether the coordinators answer for all these ids, which need not exist. */
+async function canDescribe(admin: Admin, ids: Iterable<string>): Promise<boolean> {
+  const describe = (id: string) =>
+    admin.describeTransactions([id]).catch(error => {
+      if (!(error instanceof ServerError) || error.code !== errorCode.TRANSACTIONAL_ID_NOT_FOUND) throw error
+    })
+  try {
+    await inParallel(ids, describe)
     return true
-  // Neither sign is enough alone: producers choose their timestamps, and an ACL can hide a single id.
-  const isOld = source.clock.wallMs() - lastTimestampMs > maxTransactionMs
-  return (
-    isOld &&
-    (await codeOf(admin.describeTransactions(['vivarium-mirror-probe']))) ===
-      errorCode.TRANSACTIONAL_ID_NOT_FOUND
-  )
+  } catch (error) {
+    if (error instanceof ServerError) return false
+    throw error
+  }
 }

@@ -1,7 +1,7 @@
 // These tests check that the dry runs and the wait approve only a mirror that can be promoted as it is.
 import assert from 'node:assert/strict'
 import { TransactionalProducer } from '@vivarium/kafka-client'
-import { buildBatch, produce } from '@vivarium/kafka-protocol'
+import { buildBatch, listTransactions, produce } from '@vivarium/kafka-protocol'
 import { mirrorStatus, previewMirror, previewPromotion, promote, waitForCopy } from '../../src/internal.ts'
 import { aclOf, mirror, mirrorHost, operatorHost, story, untilEqual, withAuthorizer } from './stories.ts'
 import type { TwoSites } from './two-sites.ts'
@@ -87,6 +87,51 @@ story(
   },
   withAuthorizer,
 )
+
+for (const [patternType, resourceName] of [
+  ['LITERAL', 'shop'],
+  ['PREFIXED', 'sh'],
+] as const)
+  story(
+    `a transaction that replays old records is not taken for a hanging one, if a ${patternType} ACL hides its id`,
+    async sites => {
+      const { admin, cluster } = sites.source
+      await using producer = new TransactionalProducer(cluster, { transactionalId: 'shop' })
+      await producer.transaction(async transaction => {
+        await transaction.send({ topic: 'orders', value: 'open', timestampMs: 1 })
+        const hiding = {
+          ...aclOf('User:anna'),
+          resourceType: 'TRANSACTIONAL_ID',
+          resourceName,
+          patternType,
+          operation: 'WRITE',
+        } as const
+        await admin.createAcls([hiding])
+        assert.match(await verdictOnOrders(sites), /^copied: .*does not reveal whether it hangs/)
+        await admin.deleteAcls(hiding)
+      })
+    },
+    withAuthorizer,
+  )
+
+story('a transaction whose coordinator is moving is not taken for a hanging one', async sites => {
+  await using producer = new TransactionalProducer(sites.source.cluster, { transactionalId: 'shop' })
+  await producer.transaction(async transaction => {
+    await transaction.send({ topic: 'orders', value: 'open' })
+    const operator = sites.processOn(operatorHost)
+    const ask = operator.source.broker.bind(operator.source) as (...words: unknown[]) => Promise<unknown>
+    let listings = 0
+    // The old coordinator has resigned, and the new one has not yet learned of its role.
+    const broker = async (...words: unknown[]) =>
+      words[1] === listTransactions && listings++ === 0
+        ? { errorCode: 0, unknownStateFilters: [], transactionStates: [] }
+        : ask(...words)
+    Object.assign(operator.source, { broker })
+    const items = await previewMirror(operator, sites.settings)
+    assert.equal(items.find(({ name }) => name === 'orders')!.outcome, 'copied')
+    assert.ok(listings > 0)
+  })
+})
 
 story(
   'a topic that the target has created with fewer replicas than --replication-factor is named',
