@@ -62,8 +62,9 @@ export class Supervisor {
     this.#options = options
   }
 
-  startAll(): void {
-    for (const child of this.#children) this.#start(child)
+  /** Starts all processes but those in `except`, which wait for `restart`. */
+  startAll(except: readonly string[] = []): void {
+    for (const child of this.#children) if (!except.includes(child.planned.name)) this.#start(child)
   }
 
   pids(): Record<string, number | null> {

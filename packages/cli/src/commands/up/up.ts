@@ -18,6 +18,7 @@ import { claimDirectory } from './claim.ts'
 import { roomCheck } from './disk-room.ts'
 import { awaitFormerRun } from './former-run.ts'
 import { lastError } from './last-error.ts'
+import { lateServers } from './late-servers.ts'
 import { planCluster } from './plan/cluster.ts'
 import { metricsPortDistance, type Plan, type PlannedProcess, type UpOptions } from './plan/planned.ts'
 import { peopleFile } from './plan/watchers.ts'
@@ -61,17 +62,22 @@ export const run = tool(upSpec, async (given, io, out) => {
     planCluster(options, base).processes,
   )
   const plan = planCluster({ ...options, monitorPort }, base)
+  const late = lateServers(plan, options.dataDirectory)
   writeFiles(plan)
   if (options.protection !== null) hideFromOthers(plan, options)
   const missing = options.withDashboard && dashboardPage !== null ? missingPage(dashboardPage) : null
   if (missing !== null) io.stderr.write(`${missing}\n`)
-  return supervise(plan, options, delays, io, out)
+  return supervise(plan, options, { ...delays, late }, io, out)
 })
 
 async function supervise(
   plan: Plan,
   options: UpOptions,
-  { restartDelayMs, readyTimeoutMs }: { restartDelayMs: number; readyTimeoutMs: number },
+  {
+    restartDelayMs,
+    readyTimeoutMs,
+    late,
+  }: { restartDelayMs: number; readyTimeoutMs: number; late: string[] },
   io: CommandIo,
   out: Output,
 ): Promise<number> {
@@ -145,11 +151,20 @@ async function supervise(
   const stopped = once(stop.signal, 'abort')
   const servers = counted(options.servers, 'ZooKeeper server')
   say(`Starting ${servers} and ${counted(options.brokers, 'broker')} on ${options.dataDirectory} …`)
-  supervisor.startAll()
+  supervisor.startAll(late)
   const stopping: StopOptions = {
     timeoutMs: stopTimeoutMs,
     progressOf: process => stoppingProgress(process, access.tls),
     onProgress: ({ name }, progress) => say(`${clockTime()} ${name}: ${progress}`),
+  }
+  if (late.length > 0) {
+    say(`${late.join(', ')} will start when the other ZooKeeper servers have the cluster’s data.`)
+    const processes = plan.processes.filter(({ name, role }) => role === 'server' && !late.includes(name))
+    const startLate = async () => {
+      await allReady({ ...plan, processes }, access, Number.POSITIVE_INFINITY, stop.signal)
+      if (!stop.signal.aborted) for (const name of late) await supervisor.restart(name, stopping)
+    }
+    background(startLate(), error => say(error.message))
   }
   const endRequests = onRequest(options.dataDirectory, {
     restart: name => background(supervisor.restart(name, stopping), error => say(error.message)),
