@@ -21,6 +21,15 @@ export interface DecodingOptions {
 
 export const convertWithIconv = 'convert it, for example with iconv -f GBK -t UTF-8'
 
+/**
+ * Node's decoders lack the extensions that Windows and Hong Kong have added to these encodings. They return control
+ * characters or private-use characters instead of an error.
+ */
+const extensions: Readonly<Record<string, { garbled: RegExp; iconvName: string }>> = {
+  'euc-kr': { garbled: /[\u0080-\u009f]/, iconvName: 'CP949' },
+  big5: { garbled: /[\ue000-\uf8ff]/, iconvName: 'BIG5-HKSCS' },
+}
+
 export class EncodingError extends ToolError {}
 
 /** Returns the descriptor of a stream that reads a regular file, and null for any other stream. */
@@ -137,8 +146,10 @@ export class InputDecoder implements Decoder {
           this.#stated === null
             ? 'is not UTF-8, and its encoding is not evident'
             : `is not valid ${this.#stated.encoding}`
+        const extension = extensions[this.#stated?.encoding ?? '']
+        const other = extension ? `, or convert it with iconv -f ${extension.iconvName} -t UTF-8` : ''
         this.failure = new EncodingError(
-          `Line ${this.#lineCount + 1} of the input ${problem}. Fix: ${this.#options.fix}`,
+          `Line ${this.#lineCount + 1} of the input ${problem}. Fix: ${this.#options.fix}${other}`,
         )
         break
       }
@@ -148,10 +159,18 @@ export class InputDecoder implements Decoder {
   }
 
   #decodeLine(line: Buffer): string | null {
-    if (this.#stated !== null) return tryDecode(this.#stated, line, false)
+    if (this.#stated !== null) {
+      const text = tryDecode(this.#stated, line, false)
+      return text !== null && extensions[this.#stated.encoding]?.garbled.test(text) ? null : text
+    }
     if (isUtf8(line)) return line.toString()
     const text = decodeWestern(line)
-    if (text !== null) this.#report('Windows-1252')
+    if (text !== null && !this.#hasReported) {
+      // Turkish and Central European words can pass for Western ones, and only the user can tell.
+      const [sample] = /\p{L}{0,20}\P{ASCII}\p{L}{0,20}/u.exec(text)!
+      const check = ` Line ${this.#lineCount + 1} then has "${sample}". If that is wrong, ${this.#options.fix}.`
+      this.#report('Windows-1252', check)
+    }
     return text
   }
 
@@ -163,11 +182,11 @@ export class InputDecoder implements Decoder {
     return this.#options.isText ? lines.replace(/(?<![^\r\n])\ufeff/g, '') : lines
   }
 
-  #report(encoding: string): void {
+  #report(encoding: string, remark = ''): void {
     if (this.#hasReported) return
     this.#hasReported = true
     this.#options.notice(
-      `WARN The input is not UTF-8. Reading it as ${encoding}, and writing ${this.#options.output ?? 'it'} as UTF-8.`,
+      `WARN The input is not UTF-8. Reading it as ${encoding}, and writing ${this.#options.output ?? 'it'} as UTF-8.${remark}`,
     )
   }
 }

@@ -62,6 +62,25 @@ test('a stated encoding is converted without a warning, and checked', async () =
   await assert.rejects(read(gbk.subarray(0, 3), true, 'gbk'), /Line 1 .*not valid gbk/)
 })
 
+test('characters that Node’s decoder would garble are refused, with a conversion that works', async () => {
+  const bytesOf = (hex: string) => Buffer.from(hex, 'hex')
+  assert.deepEqual((await read(bytesOf('bcadbfef'), true, 'euc-kr')).lines, ['서울'])
+  assert.deepEqual((await read(bytesOf('a578a55f'), true, 'big5')).lines, ['台北'])
+  for (const [encoding, hex, right, fix] of [
+    ['euc-kr', '8c63', '똠', /iconv -f CP949/],
+    ['big5', '9def', '嘅', /iconv -f BIG5-HKSCS/],
+  ] as const)
+    await read(bytesOf(hex), true, encoding).then(
+      ({ lines }) => assert.deepEqual(lines, [right]),
+      error => assert.match(error.message, fix),
+    )
+})
+
+test('the warning about Windows-1252 shows a converted word, and what to do if it is wrong', async () => {
+  const { notices } = await read(Buffer.from('id,name\n1,Erdo\xf0an,x\n', 'latin1'), true)
+  assert.match(notices, /Line 2 then has "Erdoðan". If that is wrong, state it/)
+})
+
 test('files that were joined lose all their byte order marks, unless they are piped', async () => {
   const joined = Buffer.from(`\ufeff${text}`.repeat(2))
   assert.deepEqual((await read(joined, true)).lines, [...lines, ...lines])

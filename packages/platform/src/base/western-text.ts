@@ -17,12 +17,36 @@ const alphabets = [
   'æøåéäöü', // Danish, Norwegian, Swedish
   'äöåõüšž', // Finnish, Estonian
   'áðéíóúýþæöø', // Icelandic, Faroese
+  'áéíšž', // Slavic names that need no other letter: Tomáš
 ].map(letters => new Set(letters))
 
 const accent = '[À-ÖØ-öø-ÿŒœŠšŽžŸ]'
 const letter = `(?:[A-Za-z]|${accent})`
 const punctuation = '\u00a0«»‘’‚“”„–—…¿¡'
 const word = new RegExp(`${letter}+`, 'g')
+
+/** Western idioms that the patterns below would take for another encoding. */
+const idioms = new RegExp(
+  [
+    '(?<![^\\0-~])(?:£(?:k|m|bn)|(?:JP|CN)¥|(?:N|k?)m[²³][ah]?)(?![A-Za-z]|[^\\0-~])', // £m, JP¥100, Nm³/h
+    '(?<![^\\0-@])(?:€{2,4}|•{3,}|§§(?=[ \\d])|†|[ÄÖÜÅÆØÞ](?=\\.))(?![^\\0-@])', // €€, •••• 1234, §§ 3, †1920, Þ.
+    '(?<=[A-Z]:)ää(?![^\\0-@])', // Finnish: XML:ää
+  ].join('|'),
+  'g',
+)
+
+/** Letters of Windows-1250 and Windows-1254, in places where no Western language has their counterparts. */
+const eastern = new RegExp(
+  [
+    'ñ(?![aeiouáéíóú])', // ń: Gdańsk
+    'œ(?:[mprwæ]|$)', // ś: Oświęcim
+    'iæ$', // ć: Petrović
+    'è[ae]', // č: Kovačević
+    'ì(?!th|nh)[a-z]{2}', // ě: Věra
+    'yý|[dmrsz]ý$', // ı: Yılmaz
+  ].join('|'),
+  'i',
+)
 
 /** Patterns that Western text does not have. */
 const foreign = new RegExp(
@@ -47,11 +71,12 @@ const foreign = new RegExp(
 
 /** Returns the text if the bytes read as Western text in Windows-1252, and null otherwise. */
 export function decodeWestern(bytes: Uint8Array): string | null {
-  const text = windows1252.decode(bytes)
+  const whole = windows1252.decode(bytes)
+  const text = whole.replace(idioms, ' ')
   if (foreign.test(text)) return null
   for (const { 0: letters, index } of text.matchAll(word))
     if (!isWesternWord(letters, text[index - 1], text[index + letters.length])) return null
-  return text
+  return whole
 }
 
 function isWesternWord(letters: string, before = ' ', after = ' '): boolean {
@@ -65,8 +90,10 @@ function isWesternWord(letters: string, before = ' ', after = ' '): boolean {
     return isAlone && /^([àáåèéíóôöøú]|çà|þá|þó|þú)$/i.test(letters)
   }
   const hasLongRun = /[^A-Za-z]{4}/.test(letters)
-  // Þ begins a word in Icelandic. Elsewhere, it and Ð are the Turkish letters Ş and Ğ.
-  const hasMisplaced = /.þ|^ð|^ß/i.test(letters)
+  // Þ and Ð are also the Turkish letters Ş and Ğ, so a Þ inside a word needs a second sign of Icelandic.
+  const isIcelandic = /[áéíóúæ]|þ(?:ing|j)|alþ/i.test(letters)
+  const hasMisplaced =
+    /^[ðß]/i.test(letters) || (/.þ/i.test(letters) && !isIcelandic) || eastern.test(letters)
   const hasMixedCase =
     /(?![a-zß])\p{Ll}(?![A-Z])\p{Lu}|.(?![A-Z])\p{Lu}(?![a-zß])\p{Ll}|\p{Ll}(?![A-Z])\p{Lu}{2}/u.test(letters)
   return !hasLongRun && !hasMisplaced && !hasMixedCase
