@@ -134,11 +134,18 @@ export function ImportZnodes() {
     )
   }, [znodes, replaces])
   const read = async (file: File | undefined) => {
-    const lines = ((await file?.text()) ?? '').split('\n').filter(line => line.trim() !== '')
+    const bytes = await file?.arrayBuffer()
     try {
+      const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes)
+      const lines = text.split('\n').filter(line => line.trim() !== '')
       setZnodes(lines.map(line => JSON.parse(line)))
-    } catch {
-      setPreview('This file is not an export of znodes.')
+    } catch (error) {
+      setZnodes([])
+      setPreview(
+        error instanceof SyntaxError
+          ? 'This file is not an export of znodes.'
+          : 'This file is not in UTF-8. Save it as UTF-8, and choose it again.',
+      )
     }
   }
   return (
