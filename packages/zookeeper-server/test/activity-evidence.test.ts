@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { type Acl, errorCode, opCode, setAclRequest } from '@vivarium/zookeeper-protocol'
-import { ManualClock, startServer } from '../../test-support/src/embedded-server.ts'
+import { ManualClock, startServer, temporaryFolder } from '../../test-support/src/embedded-server.ts'
 import { until } from '../../test-support/src/until.ts'
 import { WireClient } from '../../test-support/src/wire-client.ts'
 import { Creators } from '../src/activity/creators.ts'
+import { Lockouts } from '../src/activity/lockouts.ts'
 import { Counts } from '../src/activity/top-counts.ts'
 
 const ephemeral = 1
@@ -171,4 +172,58 @@ test('brokers and readers of the report share one row, and a look for an absent 
     ['', true, 2, 0],
     ['127.0.0.1', false, 1, 0],
   ])
+})
+
+test('a restart does not take an old change of an ACL in the log for a new one', async () => {
+  const lockoutsAfter = async (downtimeMs: number) => {
+    await using folder = await temporaryFolder()
+    const clock = new ManualClock()
+    const options = { folder: folder.path, world: { clock } }
+    {
+      await using embedded = await startServer(options)
+      await using admin = await WireClient.connect(embedded.port)
+      await admin.create('/app')
+      await setAcl(admin, '/app', [{ perms: 16, id: { scheme: 'world', id: 'anyone' } }])
+    }
+    clock.elapse(downtimeMs)
+    await using embedded = await startServer(options)
+    await using app = await WireClient.connect(embedded.port)
+    await app.get('/app')
+    return JSON.parse(String((await app.get('/zookeeper/activity')).data)).lockouts.length
+  }
+  assert.deepEqual([await lockoutsAfter(60_000), await lockoutsAfter(24 * hourMs)], [1, 0])
+})
+
+test('a recursive setAcl over a large tree makes the server forget neither its top nor a later change', async () => {
+  await using embedded = await startServer()
+  const lockouts = new Lockouts(embedded.server.tree)
+  const { nodes } = embedded.server.tree
+  const locked = { data: null, owner: 0n, kind: 'none', zxid: 1n, time: 0n } as const
+  const lockOut = (top: string, nowMs: number) => {
+    const later = `${top}-later`
+    lockouts.aclReplaced(top, forEverybody, nowMs)
+    for (let n = 0; n < 30_000; n++) lockouts.aclReplaced(`${top}/${n}`, forEverybody, nowMs)
+    lockouts.aclReplaced(later, forEverybody, nowMs)
+    for (const path of [top, later]) {
+      nodes.add(path, nodes.get('/')!, { ...locked, acl: [{ perms: 16, id: forEverybody[0]!.id }] })
+      lockouts.denied({ host: 'app', identities: [] }, { code: opCode.getData, path }, null, nowMs)
+    }
+    return lockouts.current(nowMs).map(({ path }) => path)
+  }
+  assert.deepEqual(lockOut('/app', 0), ['/app', '/app-later'])
+  assert.deepEqual(lockOut('/shop', 2 * hourMs), ['/shop', '/shop-later'])
+})
+
+test('the size of a znode below a protected parent does not count for an open ancestor', async () => {
+  await using parts = new AsyncDisposableStack()
+  const { connect, report } = await startSite(parts)
+  const owner = await connect()
+  await owner.authenticate('digest', 'alice:password')
+  for (const path of ['/app', '/app/vault']) await owner.create(path)
+  await owner.create('/app/vault/key', Buffer.alloc(3_000))
+  for (let n = 0; n < 8; n++) await owner.create(`/app/${n}`)
+  const bytes = async () => (await report()).creators[0].bytes
+  assert.ok((await bytes()) > 3_000)
+  await setAcl(owner, '/app/vault', forCreator)
+  assert.equal(await bytes(), 8 * '/app/0'.length)
 })

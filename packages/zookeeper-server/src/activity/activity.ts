@@ -76,7 +76,9 @@ export class Activity {
     this.ends = new SessionEnds(database)
     commits.onSessionEnding = header => this.ends.ending(header, clock.monotonicMs())
     this.#lockouts = new Lockouts(tree)
-    tree.onAclReplaced = (path, acl) => this.#lockouts.aclReplaced(path, acl, clock.monotonicMs())
+    // A transaction that is replayed from the log can be weeks old.
+    tree.onAclReplaced = (path, acl, wallMs) =>
+      this.#lockouts.aclReplaced(path, acl, clock.monotonicMs() - Math.max(0, clock.wallMs() - wallMs))
     this.#census = new Census(tree, clock, () => clients.role)
     this.#creators = new Creators(tree)
   }

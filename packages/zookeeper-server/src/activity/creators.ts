@@ -7,7 +7,7 @@
  * them survive, the sample has every znode.
  */
 import { getOrInsert } from '@vivarium/platform/internal/base'
-import { parentOf, permission } from '@vivarium/zookeeper-protocol'
+import { type Acl, parentOf, permission } from '@vivarium/zookeeper-protocol'
 import { isAllowed } from '../access/acl.ts'
 import type { DataTree } from '../tree/data-tree.ts'
 
@@ -36,6 +36,8 @@ const maxSamples = 2_048
 const maxPathLength = 500
 /** An estimate from fewer samples is mostly chance, so these samples count for the next ancestor instead. */
 const minSamples = 8
+
+const isOpen = (acl: readonly Acl[]) => isAllowed(acl, permission.READ, [], null)
 
 export class Creators {
   readonly #tree: DataTree
@@ -71,8 +73,7 @@ export class Creators {
       group.samples++
       group.znodes += weight
       group.children += weight
-      if (version === 0 && isAllowed(acl, permission.READ, [], null))
-        group.bytes += weight * (pathBytes + Math.max(0, dataLength))
+      if (version === 0 && isOpen(acl)) group.bytes += weight * (pathBytes + Math.max(0, dataLength))
     }
     const found: Creation[] = []
     for (let depth = byDepth.length - 1; depth >= 0; depth--) {
@@ -82,7 +83,8 @@ export class Creators {
           const above = groupAbove(creation.path, creation.client)
           above.samples += samples
           above.znodes += creation.znodes
-          above.bytes += creation.bytes
+          // The row of an open ancestor must not tell the size of znodes that a protected parent hides.
+          if (isOpen(this.#tree.nodes.get(creation.path)!.acl)) above.bytes += creation.bytes
         }
       }
     }

@@ -21,7 +21,10 @@ interface Lockout {
   lastMs: number
 }
 
-const maxChanges = 10_000
+type EarlierAcls = Map<string, { acl: readonly Acl[]; untilMs: number }[]>
+
+const maxChanges = 5_000
+const sweepMs = 60_000
 const maxAclsPerZnode = 4
 const maxLockouts = 100
 /** Denials that begin later than this after a change are not attributed to it. */
@@ -31,7 +34,13 @@ const quietMs = 10 * 60_000
 
 export class Lockouts {
   readonly #tree: DataTree
-  readonly #earlierAcls = new Map<string, { acl: readonly Acl[]; untilMs: number }[]>()
+  /**
+   * The first changes of the last hour, and the latest of the others. A recursive setAcl begins at the top, where
+   * applications are denied first, so its later changes must not push out its first ones.
+   */
+  readonly #first: EarlierAcls = new Map()
+  #latest: EarlierAcls = new Map()
+  #sweepDueMs = 0
   readonly #lockouts = new Map<string, Lockout>()
 
   constructor(tree: DataTree) {
@@ -39,10 +48,22 @@ export class Lockouts {
   }
 
   aclReplaced(path: string, acl: readonly Acl[], untilMs: number): void {
-    const earlier = this.#earlierAcls.get(path) ?? []
-    this.#earlierAcls.delete(path)
-    this.#earlierAcls.set(path, [{ acl, untilMs }, ...earlier].slice(0, maxAclsPerZnode))
-    keepNewest(this.#earlierAcls, maxChanges)
+    const earlier = this.#earlierAclsOf(path)
+    this.#first.delete(path)
+    this.#latest.delete(path)
+    if (this.#first.size >= maxChanges && untilMs >= this.#sweepDueMs) {
+      this.#sweepDueMs = untilMs + sweepMs
+      for (const [other, [last]] of this.#first)
+        if (untilMs - last!.untilMs >= suspectMs) this.#first.delete(other)
+    }
+    const changes = this.#first.size < maxChanges ? this.#first : this.#latest
+    changes.set(path, [{ acl, untilMs }, ...earlier].slice(0, maxAclsPerZnode))
+    // Dropping one entry at a time is slow, because a Map searches past its deleted entries for the oldest one.
+    if (this.#latest.size >= maxChanges) this.#latest = new Map(this.#latest.entries().drop(maxChanges / 2))
+  }
+
+  #earlierAclsOf(path: string) {
+    return this.#first.get(path) ?? this.#latest.get(path) ?? []
   }
 
   denied(
@@ -54,11 +75,9 @@ export class Lockouts {
     const { path, permissions } = guardOf(request)
     const isAllowedBy = (acl: readonly Acl[]) => isAllowed(acl, permissions, identities, anySaslUser)
     const key = `${client} ${permissions} ${path}`
-    const wasAllowed = this.#earlierAcls
-      .get(path)
-      ?.some(
-        ({ acl, untilMs }) => (nowMs - untilMs < suspectMs || this.#lockouts.has(key)) && isAllowedBy(acl),
-      )
+    const wasAllowed = this.#earlierAclsOf(path).some(
+      ({ acl, untilMs }) => (nowMs - untilMs < suspectMs || this.#lockouts.has(key)) && isAllowedBy(acl),
+    )
     if (!wasAllowed) return
     const fresh = () => ({ client, path, firstMs: nowMs, isAllowedBy, denials: 0, lastMs: nowMs })
     const lockout = getOrInsert(this.#lockouts, key, fresh)

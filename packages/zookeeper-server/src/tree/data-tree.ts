@@ -56,8 +56,8 @@ const noData = Buffer.alloc(0)
  * can be applied again.
  */
 export class DataTree {
-  /** @internal Called with the old ACL whenever a transaction sets the ACL of a znode. */
-  onAclReplaced: (path: string, acl: readonly Acl[]) => void = () => {}
+  /** @internal Called with the old ACL and the transaction's wall time whenever the ACL of a znode is set. */
+  onAclReplaced: (path: string, acl: readonly Acl[], wallMs: number) => void = () => {}
   readonly nodes: ZnodeStore
   readonly ephemerals = new Map<bigint, Set<string>>()
   readonly containers = new Set<string>()
@@ -153,7 +153,7 @@ export class DataTree {
       case 'setData':
         return this.#setData(header, txn, watches)
       case 'setAcl':
-        return this.#setAcl(txn.path, txn.acl, txn.version)
+        return this.#setAcl(header, txn.path, txn.acl, txn.version)
       case 'check':
         return { ...nothing, path: txn.path }
       case 'multi': {
@@ -306,12 +306,12 @@ export class DataTree {
     return { err: 0, code: 0, path, node, stat: null, parts: null }
   }
 
-  #setAcl(path: string, acl: Acl[], version: number): Applied {
+  #setAcl(header: TxnHeader, path: string, acl: Acl[], version: number): Applied {
     const node = this.nodes.get(path)
     if (node === undefined) return { ...nothing, err: noNode, path }
     if (this.aclsBeforeSnapshot !== null && !this.aclsBeforeSnapshot.has(path))
       this.aclsBeforeSnapshot.set(path, node.aclKey)
-    this.onAclReplaced(path, node.acl)
+    this.onAclReplaced(path, node.acl, Number(header.time))
     node.acl = acl
     node.aversion = version
     this.#digestChanged(node)
