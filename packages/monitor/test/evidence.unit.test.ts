@@ -174,3 +174,59 @@ test('the incident of two slow disks is not resolved when only the first recover
     ['server-1', []],
   )
 })
+
+test('a client that has moved is not blamed while its former server’s report still counts it', () => {
+  const twice: Activity = {
+    ...onFirst({ ...poller, requests: 1_600 }),
+    clientsOf: { 'server-1': [poller], 'server-3': [poller] },
+  }
+  const told = pagesOf(usual, [20, { ...queued('server-1'), activity: twice }])
+  assert.deepEqual([told.rules, named(told)], [['OutstandingRequests'], []])
+})
+
+test('the incomplete rates just after the monitor’s start are not the usual load', () => {
+  const start: [number, Scene] = [
+    5,
+    { activity: { ...onFirst({ ...poller, requests: 0 }), lacksRates: true } },
+  ]
+  const namedAt = (activity: Activity) =>
+    named(pagesOf(start, [5, usual[1]], [20, { ...queued('server-1'), activity }]))
+  assert.deepEqual(namedAt(onFirst(poller)), [])
+  assert.deepEqual(namedAt(onFirst(poller, client('10.0.0.7', { requests: 5_000 }))), ['10.0.0.7'])
+})
+
+test('the slow disk of one follower hides no flood on another server, but explains its own queue', () => {
+  const after = (slowServer: (typeof servers)[number], queuedServer: (typeof servers)[number]) => {
+    const fast = { values: { cnt_fsynctime: 0, sum_fsynctime: 0 } }
+    const others = (['server-1', 'server-2', 'server-3'] as const).filter(name => name !== slowServer)
+    const metrics = Object.fromEntries(others.map(name => [name, fast]))
+    const slow = { ...fsyncs(600, { writes: 50 }), metrics, activity: onFirst(poller) }
+    const values = { ...metrics[queuedServer]?.values, outstanding_requests: 50 }
+    const activity = onFirst(poller, client('10.0.0.7', { requests: 5_000 }))
+    const told = pagesOf(
+      [200, slow],
+      [20, { ...slow, metrics: { ...metrics, [queuedServer]: { values } }, activity }],
+    )
+    return [told.rules.filter(rule => rule !== 'LatencyHigh'), named(told)]
+  }
+  assert.deepEqual(after('server-3', 'server-1'), [['DiskSlow', 'OutstandingRequests'], ['10.0.0.7']])
+  assert.deepEqual(after('server-1', 'server-1'), [['DiskSlow'], []])
+  assert.deepEqual(after('server-2', 'server-1'), [['DiskSlow'], []])
+})
+
+test('a protected znode on one server is not blamed for a large response of another server', () => {
+  const large = { metrics: { 'server-1': { values: { max_client_response_size: 1e6 } } } }
+  const toldWith = (...withheldReplies: Activity['withheldReplies']) => {
+    const told = pagesOf(calm, [
+      10,
+      { ...large, activity: { ...noActivity, known: ['largeReplies'], withheldReplies } },
+    ])
+    return [told.rules, named(told)]
+  }
+  const elsewhere = { creator: '10.0.0.99', server: 'server-3' }
+  assert.deepEqual(toldWith(elsewhere), [[], []])
+  assert.deepEqual(toldWith(elsewhere, { creator: '10.0.0.7', server: 'server-1' }), [
+    ['LargeAnswers'],
+    ['10.0.0.7'],
+  ])
+})

@@ -85,3 +85,13 @@ test('a znode that somebody stores at the path of the report survives, and neith
   await stranger.setAcl('/zookeeper/activity', [{ perms: 31, id: { scheme: 'ip', id: '192.0.2.1' } }])
   assert.deepEqual(await clients(), ['127.0.0.1'])
 })
+
+test('request rates are known after one report, but only after two answers to cons', async () => {
+  await using embedded = await startServer()
+  const lackingIn = async (settings: Settings) => {
+    const visit = visitorOf(embedded.port, settings)
+    return [(await visit()).activity.lacksRates, (await visit()).activity.lacksRates]
+  }
+  assert.deepEqual(await lackingIn({}), [undefined, undefined])
+  assert.deepEqual(await lackingIn({ zookeeperProbe: 'off' }), [true, undefined])
+})

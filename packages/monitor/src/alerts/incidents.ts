@@ -17,6 +17,7 @@
 import { type AlertRecord, severityRanks } from '../records.ts'
 import { type Moment, resolutionOf } from '../rules/lifecycle.ts'
 import type { Sampled } from '../rules/relations.ts'
+import { type Disks, reachOfSlowDisks } from '../rules/slow-disks.ts'
 import { annotator } from './annotate.ts'
 import {
   depthOf,
@@ -101,12 +102,12 @@ export class Incidents {
   /** Takes all pending and firing alerts. Returns the notifications that are due. */
   update(
     alerts: readonly AlertRecord[],
-    now: Moment & Sampled,
+    now: Moment & Sampled & Partial<Disks>,
     isSilenced: (alert: AlertRecord) => boolean,
   ): AlertRecord[] {
     const open = new Map(alerts.map(alert => [alert.fingerprint, alert]))
     for (const incident of this.#all) this.#follow(incident, open, now.nowMs)
-    const unnotified = this.#attach(alerts, now.nowMs, isSilenced)
+    const unnotified = this.#attach(alerts, now, isSilenced)
     // Announce the alerts that are firing before resolving any incident. If an alert outlasts its incident,
     // the receivers would otherwise see a false all-clear.
     const notifications = this.#announce(unnotified, alerts, now, isSilenced)
@@ -154,7 +155,7 @@ export class Incidents {
   /** Attaches alerts to the incidents that explain them. Returns the firing alerts that belong to none. */
   #attach(
     alerts: readonly AlertRecord[],
-    nowMs: number,
+    { nowMs, slowDisks = {}, servers = {} }: Moment & Partial<Disks>,
     isSilenced: (alert: AlertRecord) => boolean,
   ): AlertRecord[] {
     const known = new Set([
@@ -166,7 +167,15 @@ export class Incidents {
     const unnotified: AlertRecord[] = []
     for (const alert of alerts) {
       if (known.has(alert.fingerprint)) continue
-      const incident = notifiedIncidents.find(candidate => covers(candidate, alert, nowMs))
+      // The slow disk of one follower can last for days, and must not hide an overload of another server.
+      const isSpared = ({ sent: [cause] }: Incident) =>
+        isSlowDisk(cause!) &&
+        !isCause(alert) &&
+        cause!.labels.server !== alert.labels.server &&
+        reachOfSlowDisks({ slowDisks, servers }, alert.labels.server) === 'spared'
+      const incident = notifiedIncidents.find(
+        candidate => covers(candidate, alert, nowMs) && !isSpared(candidate),
+      )
       if (incident !== undefined) incident.attached.push(alert.fingerprint)
       else if (alert.state === 'firing') unnotified.push(alert)
     }

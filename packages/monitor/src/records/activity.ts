@@ -60,8 +60,11 @@ export const activityReport = z.object({
     bytes: z.number(),
     size: z.number(),
   }),
-  /** A row for each server whose largest reply was about a znode that is still large, but hidden by an ACL. */
-  withheldReplies: list({ creator: name.nullable() }),
+  /**
+   * A row for each server whose largest reply was about a znode that is still large, but hidden by an ACL. Only
+   * the monitor fills `server`.
+   */
+  withheldReplies: list({ creator: name.nullable(), server: name.optional() }),
   /** The clients that a changed ACL denies requests which it allowed before. `isBelow`: the znode's path is cut. */
   lockouts: list({
     client: name,
@@ -100,6 +103,8 @@ export interface Activity extends ActivityReport {
   missing: string[]
   /** The clients of each server, by its name. Only the monitor fills it. */
   clientsOf?: Record<string, ActivityReport['clients']> | undefined
+  /** Set while the monitor has yet to learn the request rates of a server. */
+  lacksRates?: true
 }
 
 /** The ephemeral znode that a path stands for, and its owner. `client` is null if no server knows it. */

@@ -8,6 +8,7 @@
 import type { Activity, EndedSession, Owner } from '../records/activity.ts'
 import { probeSessionTimeoutMs } from '../records/servers.ts'
 import { type Finding, listed, type Rule } from './rule.ts'
+import { reachOfSlowDisks } from './slow-disks.ts'
 import { usualRequests } from './usual-load.ts'
 import type { View } from './view.ts'
 
@@ -82,7 +83,7 @@ function clientsOf(activity: Activity, server: string | undefined): Activity['cl
 /** Blames the client that sends most requests of a server, if it also causes most of a steep rise of the load. */
 export function risenClient(activity: Activity, server: string | undefined, view: View): Culprit | undefined {
   // A slow disk makes requests wait, whoever sends them.
-  if (Object.keys(view.slowDisks).length > 0) return undefined
+  if (reachOfSlowDisks(view, server) === 'delayed') return undefined
   const local = clientsOf(activity, server)
   const busiest = majority(
     local,
@@ -96,8 +97,9 @@ export function risenClient(activity: Activity, server: string | undefined, view
   const usual = usualRequests(view.usualLoad, client)
   const usualTotal = usualRequests(view.usualLoad)
   const rise = sumOf(activity.clients, row => row.requests) - usualTotal
-  if (rise < Math.max(minRise, usualTotal / 2) || requests - usual < Math.max(rise / 2, usual / 2))
-    return undefined
+  if (rise < Math.max(minRise, usualTotal / 2) || requests - usual < rise / 2) return undefined
+  // A client that has just moved counts twice, because the last report of its former server still lists it.
+  if (busiest.requests < 1.5 * usual) return undefined
   const about = path ? `, mostly about ${shortened(path)}` : ''
   return {
     text: `${client} sends ${Math.round(requests)} requests/s instead of its usual ${usual}${about}`,

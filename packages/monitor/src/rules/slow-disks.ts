@@ -28,3 +28,25 @@ export function followFsyncs(
     runs[server] = { firstMs: run?.firstMs ?? ts, lastMs: ts, meanMs }
   else if (run !== undefined && (count !== 0 || ts - run.lastMs > unconfirmedMs)) delete runs[server]
 }
+
+export interface Disks {
+  readonly slowDisks: Dictionary<SlowRun>
+  readonly servers: Dictionary<MetricsRecord>
+}
+
+/**
+ * Tells whether very slow disks delay the requests of a server. They spare it if its own disk, that of the leader
+ * and those of a quorum are fast.
+ */
+export function reachOfSlowDisks(
+  { slowDisks, servers }: Disks,
+  server: string | undefined,
+): 'none' | 'delayed' | 'spared' {
+  if (Object.keys(slowDisks).length === 0) return 'none'
+  if (server === undefined || server in slowDisks) return 'delayed'
+  if (servers[server]?.role === 'standalone') return 'spared'
+  const voters = Object.values(servers).filter(({ role }) => role !== 'observer' && role !== 'standalone')
+  const fast = voters.filter(voter => !(voter.server in slowDisks)).map(({ role }) => role)
+  const followers = fast.filter(role => role === 'follower').length
+  return fast.includes('leader') && 2 * (followers + 1) > voters.length ? 'spared' : 'delayed'
+}

@@ -12,7 +12,8 @@ const stepMs = 60_000
 const keptMs = 60 * 60_000
 const maxClients = 10
 
-export function followLoad(points: LoadPoint[], { clients, known }: Activity, ts: number): void {
+export function followLoad(points: LoadPoint[], { clients, known, lacksRates }: Activity, ts: number): void {
+  if (lacksRates) return
   if (!known.includes('clients') || ts - (points.at(-1)?.ts ?? Number.NEGATIVE_INFINITY) < stepMs) return
   const busiest = clients.toSorted((a, b) => b.requests - a.requests).slice(0, maxClients)
   points.push({

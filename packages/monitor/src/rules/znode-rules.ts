@@ -134,19 +134,19 @@ export const largeAnswers: Rule = rule({
     const activity = activityOf(view)
     const [reply] = activity?.largeReplies.filter(({ bytes }) => bytes > above) ?? []
     if (reply !== undefined) return [listedReply(reply, activity)]
-    const withheld = activity?.withheldReplies ?? []
-    if (activity?.known.includes('largeReplies') && withheld.length === 0) return []
     // Servers report only the largest response since their start, so nothing shows that it has shrunk.
     return serving(view).flatMap(({ server, values: { max_client_response_size: value = 0 } }) => {
+      const withheld = activity?.withheldReplies.find(row => (row.server ?? server) === server)
+      if (activity?.known.includes('largeReplies') && withheld === undefined) return []
       const grewMs = view.largerReplyMs[server]
       if (grewMs === undefined || view.nowMs - grewMs > hourMs || !(value > above)) return []
-      const about = withheld.length === 0 ? '' : ' about a znode that the monitor may not read'
+      const about = withheld === undefined ? '' : ' about a znode that the monitor may not read'
       const finding = {
         labels: { server },
         summary: `${server} sent a response of ${kibibytes(value)}${about}`,
         value,
       }
-      const client = withheld.length === 1 ? withheld[0]!.creator : null
+      const client = withheld?.creator ?? null
       const culprit =
         client === null ? undefined : { text: `${client} has created most of its children`, client }
       return blamed(finding, culprit, largeAnswers, view)

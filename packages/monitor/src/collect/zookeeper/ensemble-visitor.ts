@@ -29,12 +29,18 @@ interface Visited {
   sample: MetricsRecord | null
   visitedMs: number
   isVisiting: boolean
+  visits: number
+  /** Unset before the first visit, and until `cons` has given two counts to subtract. */
+  hasRates: boolean
   /** Set if another server has reported a loss whose client only this server may know. */
   isBehind: boolean
   report: { activity: Activity; atMs: number } | null
   /** Successful probes since the server's zxid last changed. */
   probesAtZxid: number
 }
+
+const takesVisits = (sample: MetricsRecord | null) =>
+  isServing(sample ?? undefined) && sample!.role !== 'read-only'
 
 export class EnsembleVisitor {
   readonly #servers: ReadonlyMap<string, Visited>
@@ -72,6 +78,8 @@ export class EnsembleVisitor {
           sample: null,
           visitedMs: Number.NEGATIVE_INFINITY,
           isVisiting: false,
+          visits: 0,
+          hasRates: false,
           isBehind: false,
           report: null,
           probesAtZxid: 0,
@@ -129,10 +137,7 @@ export class EnsembleVisitor {
   visit(signal: AbortSignal): Promise<Activity>[] {
     const nowMs = this.#world.clock.monotonicMs()
     const free = [...this.#servers.values()]
-      .filter(
-        ({ sample, isVisiting }) =>
-          !isVisiting && isServing(sample ?? undefined) && sample!.role !== 'read-only',
-      )
+      .filter(({ sample, isVisiting }) => !isVisiting && takesVisits(sample))
       .sort((a, b) => Math.sign(a.visitedMs - b.visitedMs) || 0)
     const isHurried =
       nowMs < this.#hurryUntilMs || this.#probes.some(({ waitingMs }) => waitingMs > hurriedVisitMs)
@@ -164,6 +169,7 @@ export class EnsembleVisitor {
       }
     }
     server.isVisiting = false
+    server.hasRates = ++server.visits > 1 || Boolean(report)
     const nowMs = clock.monotonicMs()
     const maxAgeMs = 60_000 + visitMs * this.#servers.size
     const reports = [...this.#servers]
@@ -172,8 +178,9 @@ export class EnsembleVisitor {
       )
       .sort((a, b) => b.atMs - a.atMs)
     const merged = mergeActivity(
-      reports.map(({ activity, atMs }) => ({
+      reports.map(({ name, activity, atMs }) => ({
         ...activity,
+        withheldReplies: activity.withheldReplies.map(row => ({ ...row, server: name })),
         ended: activity.ended.map(end => ({ ...end, agoMs: end.agoMs + nowMs - atMs })),
         lockouts: activity.lockouts.map(row => ({
           ...row,
@@ -183,8 +190,12 @@ export class EnsembleVisitor {
       })),
     )
     if (!isCatchingUp) this.#askAboutLosses(merged, nowMs)
+    const lacksRates = this.#servers
+      .values()
+      .some(({ sample, hasRates }) => !hasRates && (sample === null || takesVisits(sample)))
     return {
       ...merged,
+      ...(lacksRates && { lacksRates }),
       clientsOf: Object.fromEntries(reports.map(({ name, activity }) => [name, activity.clients])),
     }
   }

@@ -52,7 +52,7 @@ function applicationsIn({ applications, clients }: Activity): Activity['applicat
  * know the same tree.
  */
 export function mergeActivity(reports: readonly Activity[]): Activity {
-  const all = <K extends Exclude<keyof Activity, 'clientsOf'>>(key: K) =>
+  const all = <K extends Exclude<keyof Activity, 'clientsOf' | 'lacksRates'>>(key: K) =>
     reports.flatMap<Activity[K][number]>(report => report[key])
   const busiest = (a: Load, b: Load) => b.requests - a.requests || weightOf(b) - weightOf(a)
   const subtrees = reports.find(report => report.subtrees.length > 0)?.subtrees ?? []
