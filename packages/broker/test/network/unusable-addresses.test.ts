@@ -8,7 +8,10 @@ test('a broker that cannot listen names the listener, the reason and what to cha
   for (const [address, reason] of [
     // No DNS is asked for a name with an empty part.
     ['no..name:0', /names a host that does not resolve\. Fix: correct listeners in/],
-    [`127.0.0.1:${taken.port}`, /is used by another program\. Fix: stop that program/],
+    [
+      `127.0.0.1:${taken.port}`,
+      /is used by another program\. Fix: check whether this broker is already running; otherwise stop that program/,
+    ],
     ['192.0.2.1:0', /names an address that this machine does not have/],
   ] as const) {
     const started = cluster.startBroker(1, [`listeners=PLAINTEXT://${address}`])
