@@ -208,7 +208,7 @@ test('an error about a used port names the setting', async () => {
   assert.match(
     await complaint(zookeeperStart, file('taken.cfg', ...alone(`clientPort=${cluster.zookeeperPort}`))),
     new RegExp(
-      `taken\\.cfg: clientPort=127\\.0\\.0\\.1:${cluster.zookeeperPort} is in use .*Fix: stop that program`,
+      `taken\\.cfg: clientPort=127\\.0\\.0\\.1:${cluster.zookeeperPort} is in use .*Fix: check whether this server is already running; otherwise stop that program`,
     ),
   )
   const settings = [
