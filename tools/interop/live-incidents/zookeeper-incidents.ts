@@ -304,6 +304,27 @@ export const ensembleWide: readonly Incident[] = [
       return { isServed, inject: () => repeat(25_000, lock).then(isServed), repair: () => leaker.close() }
     },
   },
+  {
+    name: 'an application leaks znodes below a path that an ACL hides from the monitor',
+    labels: { alertname: 'ZnodeCount' },
+    impact: /^ZooKeeper still serves/,
+    cause: /znodes: 127.0.0.33 has created most of that$/,
+    blames: { client: '127.0.0.33' },
+    keepsServing: true,
+    async stage(site, parts) {
+      const session = (await hostAt(site, parts, '127.0.0.33')).open({ sessionTimeoutMs: 40_000 })
+      const acl = [{ perms: permission.ALL, id: { scheme: 'ip', id: '127.0.0.33' } }]
+      await session.create('/hbase', '', { acl })
+      await session.create('/hbase/splitWAL', '', { acl })
+      const leak = (n: number) => session.create(`/hbase/splitWAL/task-${n}`, '', { acl })
+      return {
+        isServed: (await steadyWrites(session, parts, '/hbase-state')).isServed,
+        inject: () => repeat(8_500, leak),
+        repair: () => repeat(8_500, n => session.delete(`/hbase/splitWAL/task-${n}`)),
+        verify: (_, annotations) => assert.doesNotMatch(JSON.stringify(annotations), /splitWAL/),
+      }
+    },
+  },
   emptyServiceDiscovery,
   {
     name: 'a follower runs, but cannot reach the quorum port of the leader',
