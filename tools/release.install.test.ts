@@ -2,10 +2,14 @@
 // git address and globally, a client alone, and the single executable.
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { copyFileSync, globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { pathToFileURL } from 'node:url'
 import { freePorts } from '../packages/test-support/src/free-ports.ts'
 import { readmeOutputs, redirection, runExamples } from './examples.ts'
 import { commitFolder } from './release/branch.ts'
@@ -85,6 +89,15 @@ test('the clients and the test kit load where ES modules cannot be required, as 
     cwd: project,
   })
   assert.equal(status, 0, `${stderr}`)
+})
+
+test('the monitor of the package delivers a webhook, with the HTTP library that it loads on first use', async () => {
+  await using receiver = createServer((_, response) => response.writeHead(204).end()).listen(0, '127.0.0.1')
+  await once(receiver, 'listening')
+  const url = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`
+  const path = join(project, 'node_modules/vivarium/lib/monitor/dist/alerts/node-transport.js')
+  const { nodeTransport } = await import(pathToFileURL(path).href)
+  assert.deepEqual(await nodeTransport.post({ url, headers: {}, body: '{}' }), { status: 204, text: '' })
 })
 
 test('a git address of the branch with the built package gives the same', () => {

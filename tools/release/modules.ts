@@ -1,6 +1,6 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join, posix } from 'node:path'
-import { rolldown } from 'rolldown'
+import { type Plugin, rolldown } from 'rolldown'
 import { mergedModules } from './merged-modules.ts'
 import { type Manifest, type Published, root, scope, threadFiles } from './published.ts'
 
@@ -29,6 +29,7 @@ export async function writeModules(
     external: (id, importer) => isOutside(id, importer, packages, outside),
     plugins: [
       await mergedModules(packages),
+      lazyCommonJs,
       {
         name: 'own name',
         // A package finds its own programs by its own name.
@@ -37,13 +38,9 @@ export async function writeModules(
           handler: code =>
             code.replace(/(import\.meta\.resolve\(['"`])@vivarium\//g, (_, begin) => `${begin}vivarium/`),
         },
-        // Each CommonJS module would run as soon as it is loaded. Those that require each other must wait
-        // until all are there.
+        // A user's CommonJS bundle has no `import.meta.url`.
         renderChunk: code =>
-          code
-            .replace(/^export default require_\w+\(\);$/m, '')
-            // A user's CommonJS bundle has no `import.meta.url`.
-            .replace('createRequire(import.meta.url)', 'createRequire(import.meta.url ?? __filename)'),
+          code.replace('createRequire(import.meta.url)', 'createRequire(import.meta.url ?? __filename)'),
       },
     ],
   })
@@ -57,6 +54,20 @@ export async function writeModules(
   })
   await bundle.close()
   return output.flatMap(file => (file.type === 'chunk' ? file.moduleIds : []))
+}
+
+/**
+ * The default export of a CommonJS module runs that module as soon as it is loaded, but modules that require each other
+ * must wait until all are there. So only a module that an ES module imports keeps its default export.
+ */
+const lazyCommonJs: Plugin = {
+  name: 'lazy CommonJS',
+  renderChunk(code, { facadeModuleId }) {
+    const module = facadeModuleId === null ? null : this.getModuleInfo(facadeModuleId)
+    if (module === null || module.dynamicImporters.length > 0) return null
+    if (module.importers.some(id => this.getModuleInfo(id)?.inputFormat === 'es')) return null
+    return code.replace(/^export default require_\w+\(\);$/m, '')
+  },
 }
 
 /** Programs bring the packages with native parts, and those that they name as peers. */
