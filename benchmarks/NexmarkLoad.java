@@ -11,7 +11,7 @@ import org.apache.kafka.streams.processor.api.*;
 
 /**
  * The queries 3, 5, 7 and 8 of tools/interop/nexmark/queries.ts with Kafka Streams, step for step.
- * Arguments and input are those of instance.ts in the same folder.
+ * The first two arguments and the input are those of instance.ts in the same folder.
  */
 public class NexmarkLoad {
   public record Person(long id, String name, String emailAddress, String creditCard, String city, String state, long dateTime, String extra) {}
@@ -28,9 +28,14 @@ public class NexmarkLoad {
   static final Serde<List<Bid>> BIDS = json(new TypeReference<>() {});
   static final Serde<Counted> COUNTED = json(new TypeReference<>() {});
   static final Serde<List<Counted>> ALL_COUNTED = json(new TypeReference<>() {});
-  static final Duration GRACE = Duration.ofSeconds(1);
+  // On a backlog, the tasks that write to a repartition topic drift apart, and the grace period must cover that drift.
+  /** An inner join emits at once, so its grace period can be longer than the whole backlog. */
+  static final Duration JOIN_GRACE = Duration.ofHours(1);
+  /** A window's result waits for the grace period. Its length is the third argument, in seconds. */
+  static Duration windowGrace;
 
   public static void main(String[] args) {
+    windowGrace = Duration.ofSeconds(Long.parseLong(args[2]));
     KafkaStreams streams = null;
     for (Scanner input = new Scanner(System.in); input.hasNextLine(); ) {
       String[] words = input.nextLine().split(" ");
@@ -73,7 +78,7 @@ public class NexmarkLoad {
   static KStream<String, Object> withSellers(KStream<String, Auction> auctions, KStream<String, Person> persons, int seconds,
       ValueJoiner<Auction, Person, Object> combine) {
     return auctions.selectKey((key, auction) -> Long.toString(auction.seller))
-        .join(persons, combine, JoinWindows.ofTimeDifferenceAndGrace(Duration.ofSeconds(seconds), GRACE), StreamJoined.with(TEXT, AUCTION, PERSON));
+        .join(persons, combine, JoinWindows.ofTimeDifferenceAndGrace(Duration.ofSeconds(seconds), JOIN_GRACE), StreamJoined.with(TEXT, AUCTION, PERSON));
   }
 
   static KStream<String, Counted> hottestAuctions(KStream<String, Bid> bids) {
@@ -113,7 +118,7 @@ public class NexmarkLoad {
   }
 
   static TimeWindows windows(int seconds) {
-    return TimeWindows.ofSizeAndGrace(Duration.ofSeconds(seconds), GRACE);
+    return TimeWindows.ofSizeAndGrace(Duration.ofSeconds(seconds), windowGrace);
   }
 
   static <T> Serde<T> json(TypeReference<T> type) {

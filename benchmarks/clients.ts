@@ -70,6 +70,7 @@ const workloads: readonly Workload[] = [
     reads: 100,
     clients: { ours: reads('adapter', 100, shape), kafkajs: reads('kafkajs', 100, shape) },
   })),
+  // These show whether a busy consumer slows down when it shares its connections with idle consumers.
   ...[
     { name: 'read 1000 bytes alone, elapsed time', idle: 0 },
     { name: 'read 1000 bytes beside three idle consumers, elapsed time', idle: 3 },
@@ -122,9 +123,7 @@ broker. "Confluent" is \`@confluentinc/kafka-javascript\`, in which the C librar
 - Producers send strings with \`acks=all\` and idempotence. A producer that passes one record to each \`send\` keeps ${shapes[0]!.calls} calls in flight.
   A producer that passes ${shapes[1]!.recordsPerCall} records keeps ${shapes[1]!.calls} calls in flight.
 - Vivarium's producer and Confluent's linger for ${lingerMs} ms. \`@platformatic/kafka\` has no such option, so it sends more and smaller batches.
-- In the "kafkajs API" rows, the same program runs once with \`vivarium/kafkajs\` and once with kafkajs, each with its default settings.
-- Some rows give elapsed time instead of CPU time. They show whether a busy consumer slows down when it shares its connections with idle
-  consumers.`
+- In the "kafkajs API" rows, the same program runs once with \`vivarium/kafkajs\` and once with kafkajs, each with its default settings.`
 
 /** Measures all clients in turn on the same broker, which is Vivarium's, because it is faster. */
 export async function* measure(options: Options): AsyncGenerator<Row> {

@@ -6,7 +6,6 @@ import { LineProgram } from './line-program.ts'
 import { compileApplicationLoad } from './load-program.ts'
 import type { Options } from './options.ts'
 import { type Figure, less, type Row } from './results.ts'
-import { isMainWorkload } from './results-page.ts'
 import { inRounds, turnsOf } from './rounds.ts'
 import { startClusters } from './servers.ts'
 import { withoutKraft } from './sides.ts'
@@ -56,9 +55,7 @@ export async function* compareConsumers(options: Options): AsyncGenerator<Row> {
     const wanted = workloads.filter(({ name }) => options.isWanted(name))
     if (wanted.length === 0) continue
     await using stack = new AsyncDisposableStack()
-    const sides = wanted.some(({ name }) => isMainWorkload(name))
-      ? options.sides
-      : withoutKraft(options.sides)
+    const sides = withoutKraft(options.sides)
     const running = await startClusters(stack, sides, { brokers, deletesSoon: false, settingsOf })
     for (const [index, workload] of wanted.entries()) {
       await using programs = new AsyncDisposableStack()

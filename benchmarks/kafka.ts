@@ -8,6 +8,7 @@ import { compareWithJavasTools, javaWorkloads } from './java-tools.ts'
 import { compileTlsLoad, runLoadProgram } from './load-program.ts'
 import { compareManyPartitions } from './many-partitions.ts'
 import type { Options } from './options.ts'
+import { compareProduction } from './production.ts'
 import { type Figure, less, more, type Row } from './results.ts'
 import { isMainWorkload } from './results-page.ts'
 import { inRounds, turnsOf } from './rounds.ts'
@@ -136,6 +137,7 @@ export const parts = [
   compareSingleBrokers,
   compareTransactions,
   compareReplication,
+  compareProduction,
   compareApplications,
   compareConsumers,
   compareColdReads,

@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { appendFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,10 +11,11 @@ import { topics } from '@vivarium/monitor'
 import { freePorts } from '../packages/test-support/src/free-ports.ts'
 import { fetchPeer } from '../tools/interop/peers.ts'
 import { Pager } from '../tools/interop/site/pager.ts'
-import { rsyslog } from '../tools/interop/syslog-daemons.ts'
+import { type Processing, rsyslog } from '../tools/interop/syslog-daemons.ts'
 import type { Options } from './options.ts'
 import { type Figure, less, more, type Row } from './results.ts'
 import { inRounds, type Turn } from './rounds.ts'
+import { parsing } from './rsyslog-parsing.ts'
 import { cpuSecondsOf, memoryMbOf, Servers, until } from './servers.ts'
 import { ours } from './sides.ts'
 
@@ -23,11 +24,11 @@ export const method = `An agent sends two log files to a monitor over TLS, and t
 - **Backlog:** the first file holds a million lines of 160 bytes. The benchmark measures how fast these lines reach the topic.
 - **Line to webhook:** the benchmark appends 100 lines to the second file, and each line triggers a different alert rule. The latency is the
   time from writing a line until the webhook receives the alert.
-- **Storm:** the benchmark measures the alert latency again while the first file grows by 50,000 lines per second.
-- **Memory:** the monitor ships ten backlogs in a row. Its memory is measured after the first backlog and after the tenth.
 
-For comparison, Debian's rsyslog ships the same backlog to the same broker, using \`imfile\` and \`omkafka\` with their default settings.
-Unlike the monitor, rsyslog does not parse or compress the lines, and evaluates no alert rules. All processes run on one machine.`
+Debian's rsyslog ships the same backlog to the same broker in two ways. "rsyslog" parses the same fields with \`mmnormalize\`, and writes them
+as JSON with the monitor's compression and acknowledgements. It still does less: it gets a rule for the one statement in the file, whereas
+the monitor finds the template of any message, evaluates its alert rules, and receives the lines over TLS. "rsyslog, only copying lines"
+neither parses nor compresses, and shows the limit. Vivarium's CPU time includes the agent's. All processes run on one machine.`
 
 const backlogLines = 1_000_000
 /**
@@ -47,7 +48,7 @@ const rows = {
   idleMemory: 'idle agent: memory (PSS)',
   quiet: 'line to webhook, 99th percentile',
   stormy: 'line to webhook during a storm, 99th percentile',
-  backlogCpu: 'backlog: CPU of the monitor',
+  backlogCpu: 'backlog: CPU',
   firstMemory: 'memory (PSS) after a million lines',
   lastMemory: 'memory (PSS) after ten million lines',
 }
@@ -103,11 +104,11 @@ export async function* measure(options: Options): AsyncGenerator<Row> {
   if (isWanted(rows.idleCpu, rows.idleMemory)) yield* await inRounds(options, { ours: idle })
   if (isWanted(rows.quiet)) yield* await latency(rows.quiet)
 
-  const own = { pid: monitor, file: logs.zookeeper, topic: topics.logs }
+  const own = { pids: [agent, monitor], file: logs.zookeeper, topic: topics.logs }
   if (isWanted(rows.backlogCpu)) {
     const turns: Record<string, Turn> = { ours: round => shipBacklog(kafka, own, `backlog-${round}.`) }
-    const shipper = await startRsyslog(stack, { kafka, broker, folder })
-    if (shipper !== null) turns.rsyslog = round => shipBacklog(kafka, shipper, `backlog-${round}.`)
+    for (const [name, shipper] of await startRsyslogs(stack, { kafka, broker, folder }))
+      turns[name] = round => shipBacklog(kafka, shipper, `backlog-${round}.`)
     yield* await inRounds(options, turns)
   }
   const growth = async () => {
@@ -130,9 +131,9 @@ export async function* measure(options: Options): AsyncGenerator<Row> {
   }
 }
 
-/** A process that copies the lines of a file to a topic. */
+/** The processes that bring the lines of a file to a topic. */
 interface Shipper {
-  pid: number
+  pids: readonly number[]
   file: string
   topic: string
 }
@@ -141,12 +142,13 @@ interface Shipper {
  * Appends a backlog whose last line contains `word`, and measures the shipper until that line is in the
  * topic.
  */
-async function shipBacklog(kafka: Cluster, { pid, file, topic }: Shipper, word: string): Promise<Figure[]> {
+async function shipBacklog(kafka: Cluster, { pids, file, topic }: Shipper, word: string): Promise<Figure[]> {
   const backlog = lines(backlogLines, word)
-  const [startedMs, startCpu] = [performance.now(), cpuSecondsOf(`/proc/${pid}`)]
+  const cpu = () => pids.reduce((sum, pid) => sum + cpuSecondsOf(`/proc/${pid}`), 0)
+  const [startedMs, startCpu] = [performance.now(), cpu()]
   await appendFile(file, backlog)
   await untilNewest(kafka, topic, word)
-  const cpuSeconds = cpuSecondsOf(`/proc/${pid}`) - startCpu
+  const cpuSeconds = cpu() - startCpu
   return [
     more('backlog', 'lines/s', (backlogLines * 1000) / (performance.now() - startedMs)),
     less(rows.backlogCpu, 'µs/line', (cpuSeconds * 1e6) / backlogLines),
@@ -165,23 +167,35 @@ function untilNewest(kafka: Cluster, topic: string, word: string): Promise<void>
   return until(isNewest, { timeoutMs: 300_000, intervalMs: 200 })
 }
 
-/** Returns null, and says why, on a machine without Debian's packages. */
-async function startRsyslog(
+/** Returns the daemons by the titles of their columns. On a machine without Debian's packages, it says why it has none. */
+async function startRsyslogs(
   stack: AsyncDisposableStack,
-  { kafka, broker, folder }: { kafka: Cluster; broker: string; folder: string },
-): Promise<Shipper | null> {
+  { kafka, broker, folder: parent }: { kafka: Cluster; broker: string; folder: string },
+): Promise<[title: string, shipper: Shipper][]> {
   const problem = await fetchPeer('rsyslog')
   if (problem !== null) {
     console.error(`rsyslog is not measured, because its download failed: ${problem}`)
-    return null
+    return []
   }
-  const [file, topic] = [join(folder, 'rsyslog-input.log'), 'rsyslog']
-  await new Admin(kafka).createTopics([{ name: topic, partitions: 1 }])
-  writeFileSync(file, lines(1, 'started'))
-  const { command, args, env } = rsyslog({ folder, file, host: 'zk1', broker, topic })
-  const pid = startProcess(stack, command, args, env)
-  await untilNewest(kafka, topic, 'started')
-  return { pid, file, topic }
+  const start = async (topic: string, processingIn?: (folder: string) => Processing): Promise<Shipper> => {
+    const folder = join(parent, topic)
+    const file = join(folder, 'input.log')
+    mkdirSync(folder)
+    writeFileSync(file, lines(1, 'started'))
+    await new Admin(kafka).createTopics([{ name: topic, partitions: 1 }])
+    const { command, args, env } = rsyslog(
+      { folder, file, host: 'zk1', broker, topic },
+      processingIn?.(folder),
+    )
+    const pid = startProcess(stack, command, args, env)
+    // A line that no rule matches leaves the fields empty.
+    await untilNewest(kafka, topic, processingIn === undefined ? 'started' : '10.0.0.7:30000","0x')
+    return { pids: [pid], file, topic }
+  }
+  return [
+    ['rsyslog', await start('parsed', parsing)],
+    ['rsyslog, only copying lines', await start('copied')],
+  ]
 }
 
 function startProcess(

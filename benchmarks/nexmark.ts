@@ -8,22 +8,26 @@ import { fileURLToPath } from 'node:url'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { until } from '../tools/interop/brokers.ts'
 import { answersTo, closedBy, differences, resultsIn } from '../tools/interop/nexmark/answers.ts'
-import { generate, type Kind, write } from '../tools/interop/nexmark/events.ts'
+import { generate, type Kind, type NexmarkEvent, write } from '../tools/interop/nexmark/events.ts'
 import type { Query } from '../tools/interop/nexmark/queries.ts'
 import { classpath, fetchPeer, whatIs } from '../tools/interop/peers.ts'
 import { pathOf, Worker } from '../tools/interop/programs.ts'
 import type { Options } from './options.ts'
-import { less, more, type Row } from './results.ts'
+import { more, type Row } from './results.ts'
 import { inRounds, turnsOf } from './rounds.ts'
 import { cpuSecondsOf, Servers } from './servers.ts'
 import { ours } from './sides.ts'
 
-export const method = `Four queries read a backlog of four partitions with exactly-once and a grace period of one second, beside Kafka Streams 3.9. Each round
-is a new application in the same process, and includes its shutdown. Before the rounds, each side repeats the query until a pass is no more
-than 5 % faster than the best so far.
+/** With less, Kafka Streams drops records from the windows of queries 5 and 7. */
+const apacheGraceSeconds = 60
 
-Wrong results are the share of the rows from SQLite that are missing, or the share of the written rows that SQLite lacks, whichever is larger.
-Kafka Streams does less work for the records that it drops as late.`
+export const method = `Four queries read a backlog of four partitions with exactly-once, beside Kafka Streams 3.9. Each round is a new application in the same
+process, and includes its shutdown. Before the rounds, each side repeats the query until a pass is no more than 5 % faster than the best so
+far. The benchmark fails unless every pass of both sides gives exactly the rows that SQLite computes.
+
+Vivarium's grace period is one second. Kafka Streams gets an hour for joins and ${apacheGraceSeconds} s for windows, because its tasks drift apart on a
+backlog, and with a short grace period it drops the slower tasks' records behind a repartition as late. So it keeps more state, and leaves the
+windows of the last minutes open.`
 
 interface Input {
   readonly queries: readonly Query[]
@@ -40,7 +44,7 @@ const eventsPerSecond = 2_000
 const partitions = 4
 const maxWarmUps = 6
 /** Windows that end this close to the last event may stay open, and are not compared. */
-const openTailMs = 60_000
+const openTailMs = (2 * apacheGraceSeconds + 60) * 1000
 /** An application has finished if it has read everything, and has not written for this long. */
 const quietMs = 2_000
 const longestPassMs = 600_000
@@ -67,27 +71,23 @@ async function* measureOn(input: Input, options: Options): AsyncGenerator<Row> {
   let passes = 0
   for (const query of input.queries) {
     const expected = closedBy(closedMs, answers.get(query)!)
-    const pass = async (worker: Worker) => {
+    const pass = async ({ name, worker }: (typeof sides)[number]) => {
       const id = `pass${++passes}`
       const { cpuSeconds, results } = await runPass(cluster, worker, query, id, input.topics)
-      const actual = closedBy(closedMs, results)
-      const { missing, surplus } = differences(expected, actual)
-      const wrong = Math.max(missing.length, surplus.length) / Math.max(expected.length, actual.length)
-      return [
-        more(titleOf(query), 'records/CPU s', records / cpuSeconds),
-        less(`${titleOf(query)}: wrong results`, '%', 100 * wrong),
-      ]
+      const { missing, surplus } = differences(expected, closedBy(closedMs, results))
+      if (missing.length > 0 || surplus.length > 0)
+        throw new Error(
+          `${titleOf(query)}: ${name} lacks ${missing.length} of ${expected.length} rows, and has ${surplus.length} wrong ones`,
+        )
+      return [more(titleOf(query), 'records/CPU s', records / cpuSeconds)]
     }
     options.coldSides.clear()
-    for (const { name, worker } of sides) {
-      if (await warmUp(async () => (await pass(worker))[0]!.value)) continue
-      options.coldSides.add(name)
-      options.warn(`${titleOf(query)}: ${name} was still getting faster after ${maxWarmUps} passes`)
+    for (const side of sides) {
+      if (await warmUp(async () => (await pass(side))[0]!.value)) continue
+      options.coldSides.add(side.name)
+      options.warn(`${titleOf(query)}: ${side.name} was still getting faster after ${maxWarmUps} passes`)
     }
-    yield* await inRounds(
-      options,
-      turnsOf(sides, ({ worker }) => pass(worker)),
-    )
+    yield* await inRounds(options, turnsOf(sides, pass))
   }
 }
 
@@ -97,7 +97,7 @@ async function fill(cluster: Cluster, { queries, topics, events: count }: Input)
   const events = await generate(count, eventsPerSecond, topics)
   await new Admin(cluster).createTopics(topics.map(name => ({ name, partitions })))
   await using producer = new Producer(cluster)
-  await write(producer, events, 500)
+  await write(producer, events.map(evenlySpread), 500)
   return {
     answers: answersTo(queries, events),
     records: events.length,
@@ -105,11 +105,21 @@ async function fill(cluster: Cluster, { queries, topics, events: count }: Input)
   }
 }
 
+/**
+ * Most bids come from one bidder of every hundred, so a hash would fill the partitions unevenly. Kafka Streams
+ * reads them at an equal rate, and its tasks would drift apart by more than any grace period within the backlog.
+ */
+function evenlySpread(event: NexmarkEvent): NexmarkEvent {
+  if (event.topic !== 'bid') return event
+  return { ...event, partition: Math.floor(Number(event.key) / 100) % partitions }
+}
+
 function startWorker(side: string, ...args: string[]): Worker {
   if (side === 'ours')
     return new Worker(process.execPath, ['--conditions=source', pathOf('nexmark/instance.ts'), ...args])
   const source = fileURLToPath(new URL('NexmarkLoad.java', import.meta.url))
-  return new Worker('java', ['-Xmx1g', '-cp', classpath('kafka-streams'), source, ...args])
+  const java = ['-Xmx1g', '-cp', classpath('kafka-streams'), source]
+  return new Worker('java', [...java, ...args, String(apacheGraceSeconds)])
 }
 
 /** Returns whether the rate has stopped rising. */

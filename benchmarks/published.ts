@@ -5,6 +5,7 @@ import * as idle from './idle.ts'
 import * as controller from './large-cluster/takeover.ts'
 import * as logs from './logs.ts'
 import * as nexmark from './nexmark.ts'
+import * as production from './production.ts'
 import * as recovery from './recovery.ts'
 import * as scale from './scale.ts'
 
@@ -17,7 +18,7 @@ interface Selection {
 export const published: Readonly<Record<string, Selection>> = {
   ZooKeeper: { only: [''], rows: /pipelined$|^three servers: (CPU|one write|memory|another)/ },
   Scale: { only: ['start with'], rows: /^start with/ },
-  Controller: { only: ['200,000'], rows: /takeover|turn$/ },
+  Controller: { only: ['200,000'], rows: /takeover: controller's memory|turn$/ },
   Kafka: {
     only: [
       'produce, 16 KB',
@@ -25,16 +26,17 @@ export const published: Readonly<Record<string, Selection>> = {
       'in lz4',
       'produce with TLS, 1 MB',
       'fetch, ',
+      'fetch with TLS, 1 MB',
+      'fetch with TLS, 64 KB',
       'transactions',
       'acks=all, 16 KB',
       'acks=all, 1 MB',
       'fsync',
-      'fan-out',
-      'lone record',
+      'production path',
       'cold history',
       'kill -9 of a broker',
     ],
-    rows: /^(?!(produce|fetch|commit).*99th|.*fsync.*: |.*main thread|.*without it|.*: memory)/,
+    rows: /^(?!(produce|fetch|commit).*99th|.*fsync.*: |.*of the main thread|.*without it|.*: memory)/,
   },
   Streams: { only: ['exactly once'], rows: /./ },
   Nexmark: { only: [''], rows: /./ },
@@ -64,23 +66,13 @@ failover, each round starts a new ensemble, kills its leader with \`kill -9\`, a
 connections, so their rate depends more on the latency of a request.
 
 The "cold history" rows measure reads from disk. Six connections read 1 GB of old records, which the benchmark evicts from the
-page cache every 250 ms. Meanwhile, a consumer group reads 1,000 new records per second from the same broker, and reports their latency.
-
-The "lone record" rows measure the end-to-end latency of a single record in a cluster of three brokers. The producer is the Go client
-franz-go, with a linger of 5 ms. JIT compilation hardly affects this latency, so the warm-up is limited to a quarter of the usual time.`,
+page cache every 250 ms. Meanwhile, a consumer group reads 1,000 new records per second from the same broker, and reports their latency.`,
   'Kafka: replication': `All three brokers share one disk. In the fsync rows, each partition has its own producer, which sends 16 KB batches.
 "fsync on" means that the topic has \`flush.messages=1\`.
 
 Memory is measured during the last workload of this table. Each Apache broker has a heap limit of 1 GB. Kafka 4 runs fewer workloads before
 that measurement than the other systems do, which may lower its memory use.`,
-  'Kafka: application loads': `A franz-go producer writes keyed 1 KB records to three brokers, with \`acks=all\` and a linger of 5 ms. Ten consumer groups
-read all records. Latency is measured from the producer to the consumers. At 200 records per second, each batch holds a single record.
-
-For the "highest rate" row, the benchmark tries several rates for 1.5 s each, and reports the highest rate at which the latency stays within
-100 ms. This row is noisy, because one brief stall of the machine can fail an attempt.
-
-The lowest rate that the benchmark tries is 250 records per second. If a system fails even at that rate, its value is 0, and the
-row has no ratio.`,
+  'Kafka: production path': production.method,
   'Kafka: transactions': `Eight producers run transactions back to back on one broker. Apache Kafka makes a producer back off for 20 ms while the
 broker completes that producer's previous transaction. That limits its rate. The latency of a commit is measured separately, while the
 producers offer both brokers the same rate.`,

@@ -19,12 +19,16 @@ const headlines: Readonly<Record<string, string>> = {
   'produce, 16 KB batches': 'Kafka writes, one broker, 16 KB batches',
   'produce, 1 MB batches': 'the same with 1 MB batches',
   'three brokers, acks=all, 16 KB batches': 'three brokers, `acks=all`, 16 KB batches',
+  'production path': 'three brokers, TLS, zstd, 100 partitions, from producer to consumer',
   'memory after the load (PSS), three brokers': 'memory of three brokers after load',
   'failover, kill -9 of a broker: longest write, Java': 'stall of writes after `kill -9` of a broker',
 }
 
 /** The names under which the summary shows other rows, if they have the worst ratio. */
-const fullNames: Readonly<Record<string, string>> = { backlog: 'shipping a backlog of log lines' }
+const fullNames: Readonly<Record<string, string>> = {
+  backlog: 'parsing and shipping a backlog of log lines',
+  'backlog: CPU': 'CPU time for parsing and shipping a log line',
+}
 
 /** The workloads that Kafka 4 runs too. */
 const mainWorkloads = [
@@ -33,7 +37,6 @@ const mainWorkloads = [
   'produce, 1 MB batches',
   'fetch, 64 KB',
   'fetch, 1 MB',
-  'fan-out to 10 groups, 100 partitions',
   'failover, kill -9 of a broker',
 ]
 
@@ -51,9 +54,9 @@ const kafkaSections: readonly (readonly [RegExp, string])[] = [
   [/^failover/, 'failover'],
   [/^transactions|^commit/, 'transactions'],
   [/three brokers/, 'replication'],
-  [/^produce|one broker/, 'produce'],
-  [/^fetch|^cold|^lone/, 'fetch'],
-  [/^/, 'application loads'],
+  [/^produce\b|one broker/, 'produce'],
+  [/^fetch|^cold/, 'fetch'],
+  [/^/, 'production path'],
 ]
 
 interface Section {
@@ -121,8 +124,7 @@ ${summaryOf([...sections.values()].flatMap(({ rows }) => rows))}
 
 - \`npm run bench -- --published --save\` measures all rows on this page, and updates the page. With a suite or \`--only\`, it replaces
   only the sections that it measures.
-- \`npm run bench -- SUITE\` runs one whole suite, such as \`kafka\`. A suite has more rows than this page shows, and the descriptions below also
-  cover some of those rows. \`--help\` lists all suites.
+- \`npm run bench -- SUITE\` runs one whole suite, such as \`kafka\`. A suite has more rows than this page shows. \`--help\` lists all suites.
 - \`--only TEXT\` selects the workloads whose names contain the text. \`--seconds COUNT\` sets the time limit; more time gives narrower intervals.
 
 ${body.join('\n\n')}

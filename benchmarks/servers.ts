@@ -171,8 +171,15 @@ export class Servers implements AsyncDisposable {
     const ports = Array.from({ length: count }, (_, id) => ({ plain: free[id]!, tls: free[count + id]! }))
     const keyStore = join(this.#folder, 'broker.pem')
     const validity = { from: new Date(Date.now() - dayMs), until: new Date(Date.now() + dayMs) }
-    const { key, certificate } = makeCertificate({ name: 'broker', ...validity })
+    const authority = makeCertificate({ name: 'authority', ...validity })
+    const { key, certificate } = makeCertificate({
+      name: 'broker',
+      hosts: ['127.0.0.1'],
+      authority,
+      ...validity,
+    })
     writeFileSync(keyStore, key + certificate)
+    writeFileSync(this.trustStore, authority.certificate)
     for (const [id, { plain, tls }] of ports.entries()) {
       const lines = [
         `listeners=PLAINTEXT://127.0.0.1:${plain},SSL://127.0.0.1:${tls}`,
@@ -211,6 +218,11 @@ export class Servers implements AsyncDisposable {
     const exited = new Promise(resolve => child.once('exit', resolve))
     child.kill(signal)
     await exited
+  }
+
+  /** The PEM file with the CA that has signed the brokers' certificate. */
+  get trustStore(): string {
+    return join(this.#folder, 'trusted.pem')
   }
 
   logDirectory(id: number): string {

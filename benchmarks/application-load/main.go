@@ -1,13 +1,15 @@
 // An application's load, with franz-go: producers write keyed records of 1 KB while groups read along.
 //
-//	application-load [-producers 4] [-groups 1] [-rack name] bootstrap topic
+//	application-load [-producers 4] [-groups 1] [-rack name] [-tls] bootstrap topic
 //
 // Prints "ready" when all groups read. Then each line "codec records/s seconds" on stdin causes a run, and a line of JSON about it.
+// At the rate 0, the producers write as fast as they can.
 package main
 
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"encoding/json"
 	"flag"
@@ -32,6 +34,7 @@ var (
 	producerCount = flag.Int("producers", 4, "number of producers")
 	groupCount    = flag.Int("groups", 1, "number of consumer groups")
 	rack          = flag.String("rack", "", "the consumers' rack")
+	hasTls        = flag.Bool("tls", false, "connect with TLS 1.3")
 )
 
 var codecs = map[string]kgo.CompressionCodec{
@@ -72,11 +75,22 @@ func main() {
 }
 
 func connect(bootstrap string, options ...kgo.Opt) *kgo.Client {
+	if *hasTls {
+		// Handshakes are not measured, so any certificate will do. Go lets only the server choose a cipher of TLS 1.3.
+		options = append(options, kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true, VerifyConnection: checkCipher}))
+	}
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(bootstrap))...)
 	if err != nil {
 		log.Fatal(err)
 	}
 	return client
+}
+
+func checkCipher(state tls.ConnectionState) error {
+	if state.CipherSuite != tls.TLS_AES_256_GCM_SHA384 {
+		log.Fatalf("the broker has chosen %s, so the sides would not do equal work", tls.CipherSuiteName(state.CipherSuite))
+	}
+	return nil
 }
 
 func consume(bootstrap, topic, group string) {
@@ -102,16 +116,22 @@ type result struct {
 
 // Latency counts from the time at which a record was due, so that a producer that falls behind does not hide it.
 func run(producers []*kgo.Client, rate, seconds float64) result {
-	count := int(rate * seconds)
 	start := time.Since(began)
-	for i := range count {
-		due := start + time.Duration(float64(i)/rate*float64(time.Second))
+	count := 0
+	for ; ; count++ {
+		due := time.Since(began)
+		if rate > 0 {
+			due = start + time.Duration(float64(count)/rate*float64(time.Second))
+		}
+		if (due - start).Seconds() >= seconds {
+			break
+		}
 		time.Sleep(due - time.Since(began))
 		from := rand.Intn(len(lines) - recordBytes)
 		value := slices.Clone(lines[from : from+recordBytes])
 		binary.BigEndian.PutUint64(value, uint64(due))
 		record := &kgo.Record{Key: fmt.Append(nil, rand.Int()), Value: value}
-		producers[i%len(producers)].Produce(context.Background(), record, func(_ *kgo.Record, err error) {
+		producers[count%len(producers)].Produce(context.Background(), record, func(_ *kgo.Record, err error) {
 			if err != nil {
 				log.Fatal(err)
 			}

@@ -416,7 +416,14 @@ export const sources = {
   rsyslog: {
     what: "Debian's rsyslog with its Kafka output",
     fetch: (into: string) =>
-      unpackPackages(into, ['rsyslog', 'rsyslog-kafka', 'libestr0', 'libfastjson4', 'librdkafka1']),
+      unpackPackages(into, [
+        'rsyslog',
+        'rsyslog-kafka',
+        'libestr0',
+        'libfastjson4',
+        'liblognorm5',
+        'librdkafka1',
+      ]),
   },
   'syslog-ng': {
     what: "Debian's syslog-ng with its Kafka output",

@@ -20,16 +20,33 @@ export interface DaemonCommand {
   env: NodeJS.ProcessEnv
 }
 
+/** What rsyslog does with each line before it writes it. */
+export interface Processing {
+  /** Further modules and templates. */
+  declarations: string
+  actions: string
+  /** Further parameters of the file input and of the Kafka output. */
+  input: string
+  output: string
+}
+
 /** Writes the daemon's configuration, and returns the command that runs it in the foreground. */
-export function rsyslog({ folder, file, host, broker, topic }: Shipping): DaemonCommand {
+export function rsyslog(
+  { folder, file, host, broker, topic }: Shipping,
+  { declarations = '', actions = '', input = '', output = '' }: Partial<Processing> = {},
+): DaemonCommand {
   const config = join(folder, 'rsyslog.conf')
   writeFileSync(
     config,
     `global(workDirectory="${folder}" localHostname="${host}")
 module(load="imfile")
 module(load="omkafka")
-ruleset(name="kafka") { action(type="omkafka" broker=["${broker}"] topic="${topic}") }
-input(type="imfile" file="${file}" tag="zookeeper" ruleset="kafka")
+${declarations}
+ruleset(name="kafka") {
+  ${actions}
+  action(type="omkafka" broker=["${broker}"] topic="${topic}" ${output})
+}
+input(type="imfile" file="${file}" tag="zookeeper" ruleset="kafka" ${input})
 `,
   )
   const [modules] = globSync(program('rsyslog', 'usr/lib/*/rsyslog'))
