@@ -5,20 +5,9 @@ import { availableParallelism } from 'node:os'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { isBug } from '../packages/platform/src/base/bugs.ts'
+import { plant } from '../packages/simulator/src/planted-bugs.ts'
 import { observeCaughtErrors } from './simulation/caught-errors.ts'
-
-/** Maps each system to the folder below `packages/` that has its scenario and the bugs to plant. */
-const systems = {
-  servers: 'zookeeper-server/test/simulation',
-  brokers: 'broker/test/simulation',
-  operations: 'broker/test/simulation/operations',
-  mirror: 'backup/test/mirror',
-  clients: 'kafka-client/test/simulation',
-  recipes: 'zookeeper-client/test/simulation',
-  streams: 'streams/test/simulation',
-  monitor: 'monitor/test/simulation',
-} as const
-type System = keyof typeof systems
+import { bugsToPlantIn, fileOf, type System, systems } from './simulation/systems.ts'
 
 type Live = (seed: number) => Promise<{ steps: number; acknowledged: number }>
 
@@ -58,21 +47,13 @@ type KnownSeeds = Partial<Record<System, Record<string, number>>>
 if (isMainThread) await command()
 else await work(workerData as Share)
 
-function fileOf(system: System, name: string): string {
-  return String(new URL(`../packages/${systems[system]}/${name}`, import.meta.url))
-}
-
-interface BugsToPlant {
-  plantedBugs: Readonly<Record<string, () => void>>
-}
-
-function bugsToPlantIn(system: System): Promise<BugsToPlant> {
-  return import(fileOf(system, 'planted-bugs.ts'))
-}
-
 async function work({ system, first, step, count, untilMs, bug }: Share): Promise<void> {
-  // Some bugs are planted in modules as they are loaded, so the scenario is loaded after that.
-  if (bug !== undefined) (await bugsToPlantIn(system)).plantedBugs[bug]!()
+  // A bug is planted in a module as that is loaded, so the scenario is loaded after that.
+  if (bug !== undefined) {
+    const { plantedBugs, focusOn } = await bugsToPlantIn(system)
+    plant(plantedBugs[bug]!)
+    focusOn?.(bug)
+  }
   const caughtBugs: unknown[] = []
   observeCaughtErrors(error => isBug(error) && caughtBugs.push(error))
   const { live }: { live: Live } = await import(fileOf(system, 'scenario.ts'))

@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { globSync } from 'node:fs'
 import { createInterface } from 'node:readline'
+import type { PlantedBug } from '../../packages/simulator/src/planted-bugs.ts'
 import { testEnvironment } from '../tests/environment.ts'
 
 export type Outcome = 'survived' | 'killed' | 'timed out'
@@ -10,10 +11,10 @@ export function filesOf(pattern: string): string[] {
   return globSync(`packages/${pattern}`).sort()
 }
 
-/** Runs the tests whose titles contain `title`, with one module replaced. Stops at the first failed test. */
+/** Runs the tests whose titles contain `title`, with a bug planted. Stops at the first failed test. */
 export async function runTests(
   pattern: string,
-  module: object,
+  bug: PlantedBug | null,
   timeout: number,
   title = '',
 ): Promise<Outcome> {
@@ -31,7 +32,7 @@ export async function runTests(
   ]
   const options = { env: testEnvironment(process.env), timeout, killSignal: 'SIGKILL' } as const
   const child = spawn(process.execPath, ['--conditions=source', ...args], options)
-  child.stdin.end(JSON.stringify(module))
+  child.stdin.end(JSON.stringify(bug))
   child.stderr.resume()
   let hasFailed = false
   createInterface(child.stdout).on('line', line => {

@@ -5,6 +5,7 @@
 // `npm run mutate -- invariants [MODULE …]` applies the hand-written mutants of `invariants/` instead.
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
+import { relative } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { fetchPeer, program } from '../interop/peers.ts'
@@ -62,7 +63,7 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(areas)) {
   const stages = []
   for (const pattern of tests.slice(0, maxStages)) {
     const startMs = performance.now()
-    if ((await runTests(pattern, {}, 600_000)) !== 'survived')
+    if ((await runTests(pattern, null, 600_000)) !== 'survived')
       throw new Error(`${pattern} fails without a mutant`)
     stages.push({ pattern, timeoutMs: 4 * Math.ceil(performance.now() - startMs) + 10_000 })
   }
@@ -70,10 +71,10 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(areas)) {
   const rankOf = ({ id }: Mutant) => hash('sha1', `${values.seed} ${id}`)
   const counts: Record<Outcome, number> = { killed: 0, 'timed out': 0, survived: 0 }
   for (const mutant of all.toSorted((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1)).slice(0, count)) {
-    const { title, ...module } = apply(mutant)
+    const { title, ...bug } = apply(mutant)
     let outcome: Outcome = 'survived'
     for (const { pattern, timeoutMs } of stages)
-      if (outcome === 'survived') outcome = await runTests(pattern, module, timeoutMs)
+      if (outcome === 'survived') outcome = await runTests(pattern, bug, timeoutMs)
     counts[outcome]++
     if (outcome !== 'killed') console.log(`${outcome}: ${title}`)
   }
@@ -96,8 +97,9 @@ function apply({ fileName, location: { start, end }, replacement, mutatorName }:
   // Without parentheses, the new operator could bind differently, or be a syntax error beside `??`.
   const code = mutatorName === 'LogicalOperator' ? `(${replacement})` : replacement
   return {
-    url: pathToFileURL(fileName).href,
-    source: text.slice(0, from) + code + text.slice(to),
+    file: relative('packages', fileName),
+    right: text,
+    wrong: text.slice(0, from) + code + text.slice(to),
     title: `${fileName}:${start.line + 1}:${start.column + 1}: ${brief(text.slice(from, to))} → ${brief(replacement)}`,
   }
 }

@@ -6,11 +6,12 @@ import { registerHooks } from 'node:module'
 interface Change {
   /** Path below `packages/`. */
   file: string
+  /** Code that occurs once in the file. */
   right: string
   wrong: string
 }
 
-/** A bug to plant in the code, to check that a simulation finds it (mutation testing). */
+/** A bug to plant in the code, to check that a simulation or a test finds it (mutation testing). */
 export interface PlantedBug extends Change {
   /** Further changes that belong to the bug. */
   also?: readonly Change[]

@@ -1,8 +1,7 @@
+import type { PlantedBug } from '../../../packages/simulator/src/planted-bugs.ts'
+
 /** A change that breaks an invariant in a module's head comment, and the test that must notice it. */
-interface Breach {
-  /** Code that occurs once in the module. */
-  right: string
-  wrong: string
+interface Breach extends Pick<PlantedBug, 'right' | 'wrong'> {
   /** The test's file. */
   test: string
   /** A part of the test's title. */

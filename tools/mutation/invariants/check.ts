@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
-import { pathToFileURL } from 'node:url'
 import { runTests } from '../run-tests.ts'
 import { breaches } from './index.ts'
 
@@ -17,16 +16,15 @@ export async function checkInvariants(words: readonly string[]): Promise<boolean
   for (const { file, right, wrong, test, title } of chosen) {
     // A test that depends on its neighbours fails when it runs alone, and would seem to catch any breach.
     const name = `${test}: ${title}`
-    if (!passing.has(name) && (await runTests(test, {}, timeoutMs, title)) !== 'survived') {
+    if (!passing.has(name) && (await runTests(test, null, timeoutMs, title)) !== 'survived') {
       console.log(`fails without a breach: ${name}`)
       continue
     }
     passing.add(name)
-    const url = pathToFileURL(`packages/${file}`)
-    const source = readFileSync(url, 'utf8').replace(right, () => wrong)
+    const source = readFileSync(`packages/${file}`, 'utf8').replace(right, () => wrong)
     // This throws for a syntax error, which would fail any test.
     stripTypeScriptTypes(source)
-    const outcome = await runTests(test, { url, source }, timeoutMs, title)
+    const outcome = await runTests(test, { file, right, wrong }, timeoutMs, title)
     if (outcome === 'killed') caught++
     else console.log(`${outcome}: ${file}: ${right} → ${wrong || 'nothing'}`)
   }

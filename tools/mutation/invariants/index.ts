@@ -1,6 +1,7 @@
 import { backup } from './backup.ts'
 import { clients } from './clients.ts'
 import { controller } from './controller.ts'
+import { crashImages } from './crash-images.ts'
 import { disks } from './disks.ts'
 import { failover } from './failover.ts'
 import { foundBySeeds } from './found-by-seeds.ts'
@@ -21,6 +22,7 @@ export const breaches = [
   backup,
   clients,
   controller,
+  crashImages,
   disks,
   failover,
   foundBySeeds,

@@ -1,8 +1,8 @@
-import { type PlantedBug, plant, staleAmong } from '../../../simulator/src/index.ts'
+import type { PlantedBug } from '../../../simulator/src/index.ts'
 
 const decisions = 'backup/src/mirror/mirrored-partition.ts'
 
-const bugs: Readonly<Record<string, PlantedBug>> = {
+export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'a source that has diverged is followed': {
     file: decisions,
     right: 'if (epochEnd.endOffset < endOffset || lacksEpoch)',
@@ -61,13 +61,4 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
       },
     ],
   },
-}
-
-export const plantedBugs = Object.fromEntries(
-  Object.entries(bugs).map(([name, bug]) => [name, () => plant(bug)]),
-)
-
-/** Returns the bugs that no longer apply, because the code that they replace has changed. */
-export function staleBugs(): string[] {
-  return staleAmong(bugs)
 }

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { staleBugs } from './planted-bugs.ts'
 import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
@@ -12,8 +11,4 @@ test('through faults at both sites, the target holds what the source holds, or t
 
 test('the same seed always gives the same history', async () => {
   assert.deepEqual(await live(4), await live(4))
-})
-
-test('every planted bug still applies to the code', () => {
-  assert.deepEqual(staleBugs(), [], 'Update the replaced code in planted-bugs.ts')
 })

@@ -1,4 +1,4 @@
-import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
+import type { PlantedBug } from '@vivarium/simulator'
 import { requireFeatures } from './features.ts'
 import { diskBugs, repairBugs } from './planted-disk-bugs.ts'
 import { machineBugs } from './planted-machine-bugs.ts'
@@ -12,7 +12,7 @@ const transactions = 'broker/src/transactions'
  * Bugs to test the simulation itself: `npm run sim -- brokers --planted` puts each into the real code. If the
  * simulation misses one, it would also miss a real bug of that kind.
  */
-export const bugs: Readonly<Record<string, PlantedBug>> = {
+export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'lets consumers read records that followers lack': {
     file: `${replication}/partition.ts`,
     right: 'return this.log.highWatermark',
@@ -223,17 +223,7 @@ const requirements: Readonly<Record<string, Parameters<typeof requireFeatures>[0
   'stalls at the end of a compacted remote segment': ['hasTiers', 'hasOperator'],
 }
 
-export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(bugs).map(([name, bug]) => [
-    name,
-    () => {
-      plant(bug)
-      requireFeatures(requirements[name] ?? [])
-    },
-  ]),
-)
-
-/** Mistakes whose place in the code has changed since they were written down. */
-export function staleBugs(): string[] {
-  return staleAmong(bugs)
+/** Makes the simulation skip the seeds that would hardly find this bug. */
+export function focusOn(bug: string): void {
+  requireFeatures(requirements[bug] ?? [])
 }

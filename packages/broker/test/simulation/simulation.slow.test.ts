@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { staleBugs } from './planted-bugs.ts'
 import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
@@ -33,10 +32,6 @@ test('clusters keep every acknowledged record, in order, through kills, network 
 
 test('the same seed always gives the same history', async () => {
   assert.deepEqual(await live(4), await live(4))
-})
-
-test('every planted bug still applies to the code', () => {
-  assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })
 
 test('the scenarios for damaged files and for failing machines run', async t => {

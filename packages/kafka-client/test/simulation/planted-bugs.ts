@@ -1,4 +1,4 @@
-import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
+import type { PlantedBug } from '@vivarium/simulator'
 
 const client = 'kafka-client/src'
 
@@ -6,7 +6,7 @@ const client = 'kafka-client/src'
  * Bugs to test the simulation itself: `npm run sim -- clients --planted` inserts each into the real client,
  * which once had most of them. If the simulation misses one, it would also miss a real bug of that kind.
  */
-const bugs: Readonly<Record<string, PlantedBug>> = {
+export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'leaves half of an invalid record in a batch': {
     file: `${client}/producer/batch-writer.ts`,
     right: 'checkRecord(key, value, timestampMs, headers)\n    const timeMs',
@@ -189,13 +189,4 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     right: 'await this.#untilCutOff(this.#running)\n',
     wrong: 'await this.#running\n',
   },
-}
-
-export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(bugs).map(([name, bug]) => [name, () => plant(bug)]),
-)
-
-/** Bugs whose code has changed since they were written down. */
-export function staleBugs(): string[] {
-  return staleAmong(bugs)
 }

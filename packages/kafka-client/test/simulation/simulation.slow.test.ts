@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { staleBugs } from './planted-bugs.ts'
 import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
@@ -20,8 +19,4 @@ test('long outages of a database turn no good record into a dead letter', async 
 
 test('the same seed always gives the same history', async () => {
   assert.deepEqual(await live(4), await live(4))
-})
-
-test('every planted bug still matches the source code that it patches', () => {
-  assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })

@@ -1,12 +1,9 @@
-import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { plantedMistakes } from './planted-mistakes.ts'
 import { live, liveOnFullDisks } from './workload.ts'
 
 // SEEDS=1000 SEED=5000 tries 1000 seeds, beginning with 5000. Each seed crashes five times.
 const seeds = Number(process.env.SEEDS ?? 60)
 const first = Number(process.env.SEED ?? 0)
-const maxSeedsPerBug = 60
 
 test('after a crash at any moment, a log has all promised records, and none that were never written', async () => {
   for (let seed = first; seed < first + seeds; seed++) await live(seed)
@@ -15,16 +12,3 @@ test('after a crash at any moment, a log has all promised records, and none that
 test('a log on a full disk keeps all acknowledged records, and works again when there is room', async () => {
   for (let seed = first; seed < first + seeds / 2; seed++) await liveOnFullDisks(seed)
 })
-
-for (const [mistake, plant] of Object.entries(plantedMistakes)) {
-  test(`crashes show a log that ${mistake}`, async () => {
-    const takeBack = plant()
-    try {
-      await assert.rejects(async () => {
-        for (let seed = 0; seed < maxSeedsPerBug; seed++) await live(seed)
-      })
-    } finally {
-      takeBack()
-    }
-  })
-}

@@ -1,4 +1,4 @@
-import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
+import type { PlantedBug } from '@vivarium/simulator'
 
 const source = 'monitor/src'
 
@@ -6,7 +6,7 @@ const source = 'monitor/src'
  * Bugs to test the simulation itself: `npm run sim -- monitor --planted` inserts each into the real monitor,
  * which once had most of them. If the simulation misses one, it would also miss a real bug of that kind.
  */
-const bugs: Readonly<Record<string, PlantedBug>> = {
+export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'stops alerting while the brokers refuse its writes': {
     file: `${source}/alerts/alerter.ts`,
     right: 'const transitions = this.#engine.evaluate()',
@@ -133,13 +133,4 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     right: 'if (isAnyReachable) this.#heartbeat.beat()',
     wrong: 'this.#heartbeat.beat()',
   },
-}
-
-export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(bugs).map(([name, bug]) => [name, () => plant(bug)]),
-)
-
-/** Bugs that no longer apply, because the code that they replace has changed. */
-export function staleBugs(): string[] {
-  return staleAmong(bugs)
 }

@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import { Admin } from '@vivarium/kafka-client'
 import { failures } from './faults.ts'
 import { Judge } from './judge.ts'
-import { staleBugs } from './planted-bugs.ts'
 import { live } from './scenario.ts'
 import { MonitoredSite } from './site.ts'
 import { Workload } from './workload.ts'
@@ -44,8 +43,4 @@ test('a full shared disk causes one notification, and the ensemble’s failure 3
   judge.check()
   assert.equal(diary.filter(line => line.includes('firing NoLeader')).length, 1, diary.join('\n'))
   assert.equal(judge.pages.length, 2, diary.join('\n'))
-})
-
-test('every planted bug still applies to the code', () => {
-  assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })

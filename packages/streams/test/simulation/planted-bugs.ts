@@ -1,4 +1,4 @@
-import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
+import type { PlantedBug } from '@vivarium/simulator'
 
 const runtime = 'streams/src/runtime'
 
@@ -6,7 +6,7 @@ const runtime = 'streams/src/runtime'
  * Bugs to test the simulation itself: `npm run sim -- streams --planted` inserts each into the real library.
  * If the simulation misses one, it would also miss a real bug of that kind.
  */
-const bugs: Readonly<Record<string, PlantedBug>> = {
+export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'reads records of aborted transactions': {
     file: `${runtime}/instance.ts`,
     right: 'isReadCommitted: this.#isExactlyOnce,\n      outOfRange',
@@ -169,13 +169,4 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     right: 'this.#closed.get(id) ?? Promise.resolve()',
     wrong: 'Promise.resolve()',
   },
-}
-
-export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(bugs).map(([name, bug]) => [name, () => plant(bug)]),
-)
-
-/** Bugs that no longer apply, because the code that they replace has changed. */
-export function staleBugs(): string[] {
-  return staleAmong(bugs)
 }

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { eventNames } from './faults.ts'
-import { staleBugs } from './planted-bugs.ts'
 import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
@@ -23,8 +22,4 @@ test('results are complete after all faults, and exact with exactly once', async
 
 test('the same seed always gives the same history', async () => {
   assert.deepEqual(await live(4), await live(4))
-})
-
-test('every planted bug still applies to the code', () => {
-  assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })

@@ -1,4 +1,4 @@
-import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
+import type { PlantedBug } from '@vivarium/simulator'
 
 const recipes = 'zookeeper-client/src/recipes'
 
@@ -6,7 +6,7 @@ const recipes = 'zookeeper-client/src/recipes'
  * Bugs to test the simulation itself: `npm run sim -- recipes --planted` inserts each into the real recipes,
  * which once had most of them. If the simulation misses one, it would also miss a real bug of that kind.
  */
-const bugs: Readonly<Record<string, PlantedBug>> = {
+export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   'writes the settings of a configuration one by one': {
     file: `${recipes}/shared-config.ts`,
     right: 'await this.#writes.take(() => this.#overwrite(texts))',
@@ -92,13 +92,4 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     right: "if (zk.state !== 'closed' && !signal?.aborted) await zk.connected()",
     wrong: '',
   },
-}
-
-export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(bugs).map(([name, bug]) => [name, () => plant(bug)]),
-)
-
-/** Bugs whose code has changed since they were written down. */
-export function staleBugs(): string[] {
-  return staleAmong(bugs)
 }

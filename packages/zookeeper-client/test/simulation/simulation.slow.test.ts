@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { staleBugs } from './planted-bugs.ts'
 import { live, workloads } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
@@ -27,8 +26,4 @@ test('recipes keep their guarantees through kills, pauses, partitions, lost repl
 
 test('the same seed always gives the same history', async () => {
   for (const seed of [1, 2]) assert.deepEqual(await live(seed), await live(seed))
-})
-
-test('every planted bug still matches the source code that it patches', () => {
-  assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })

@@ -1,211 +1,188 @@
-import { Election, Leader, Learner } from '@vivarium/zab'
-import { opCode } from '@vivarium/zookeeper-protocol'
-import { ServerWatch } from '../../../zookeeper-client/src/server-watch.ts'
-import { Clients } from '../../src/clients/clients.ts'
-import { ClientConnection } from '../../src/clients/connection.ts'
-import { Membership } from '../../src/members/membership.ts'
-import { EpochFiles } from '../../src/quorum/epoch-files.ts'
-import { FailureDetector } from '../../src/quorum/failover/failure-detector.ts'
-import { FastFailover } from '../../src/quorum/failover/fast-failover.ts'
-import { Following } from '../../src/quorum/following.ts'
-import { HistoryGuard } from '../../src/quorum/history/history-guard.ts'
-import { SessionTracker } from '../../src/sessions/session-tracker.ts'
-import { Database } from '../../src/storage/database.ts'
-import { TxnLog } from '../../src/storage/txn-log.ts'
-import { DataTree } from '../../src/tree/data-tree.ts'
-import { encodeEntry } from '../../src/tree/txn.ts'
-import { Watches } from '../../src/tree/watches.ts'
-import { Preparer } from '../../src/writes/preparer.ts'
+import type { PlantedBug } from '@vivarium/simulator'
 
-/** Wraps a method in `wrap(original)` until the process ends. */
-function replace<T extends object, K extends keyof T>(
-  target: T,
-  name: K,
-  wrap: (original: T[K]) => T[K],
-): void {
-  Object.defineProperty(target, name, { value: wrap(target[name]), configurable: true })
+const server = 'zookeeper-server/src'
+
+/** A bug that makes a method return at once. `head` is its signature, up to the opening brace. */
+function returning(file: string, head: string, result = ''): PlantedBug {
+  return { file, right: head, wrong: `${head} return ${result};` }
 }
 
-const nothing = async () => {}
-
 /**
- * Bugs that a coordination service must not have. Each is put into the real code, to test whether the
- * simulation finds it.
+ * Bugs that a coordination service must not have. `npm run sim -- servers --planted` puts each into the real
+ * code, to test whether the simulation finds it.
  */
-export const plantedBugs: Record<string, () => void> = {
-  'acknowledges a transaction before it is durable': () =>
-    replace(
-      TxnLog.prototype,
-      'append',
-      append =>
-        function (this: TxnLog, zxid, before, entry, listener) {
-          append.call(this, zxid, before, entry, null)
-          queueMicrotask(() => listener?.durable(zxid, entry, true))
-        },
-    ),
-  'acknowledges a database before it is durable': () =>
-    replace(
-      Database.prototype,
-      'saveSnapshot',
-      save =>
-        async function (this: Database) {
-          void save.call(this).catch(() => {})
-        },
-    ),
-  'takes the snapshot of a leader with another history': () =>
-    replace(HistoryGuard.prototype, 'checkSnapshot', () => restore => restore()),
-  'truncates committed transactions for a leader with another history': () =>
-    replace(HistoryGuard.prototype, 'checkEnd', () => () => {}),
-  'never saves a database': () => replace(Database.prototype, 'saveSnapshot', () => nothing),
-  'forgets the epoch it has promised': () => replace(EpochFiles.prototype, 'setAccepted', () => nothing),
-  'forgets the epoch it has joined': () => replace(EpochFiles.prototype, 'setCurrent', () => nothing),
-  'stands for election as if it had nothing': () =>
-    replace(
-      Election.prototype,
-      'start',
-      start =>
-        function (this: Election, { peerEpoch }, nowMs) {
-          start.call(this, { lastZxid: 0n, peerEpoch }, nowMs)
-        },
-    ),
-  'commits what one server has': () =>
-    replace(
-      Leader.prototype,
-      'ack',
-      ack =>
-        function (this: Leader, sid, zxid, nowMs) {
-          const isTransaction = (zxid & 0xffff_ffffn) !== 0n
-          for (const voter of isTransaction ? [1n, 2n, 3n, 4n, 5n] : [sid]) ack.call(this, voter, zxid, nowMs)
-        },
-    ),
-  'leads on without a quorum': () => replace(Leader.prototype, 'checkQuorum', () => () => {}),
-  'failover: waits for syncLimit although a quorum suspects the leader': () =>
-    replace(FailureDetector.prototype, 'isDeposed', () => () => false),
-  'failover: leaves a leader that only this server suspects': () =>
-    replace(
-      FailureDetector.prototype,
-      'isDeposed',
-      () =>
-        function (this: FailureDetector, leader) {
-          return this.isSuspected(leader)
-        },
-    ),
-  'failover: counts its own pause against the others': () =>
-    replace(
-      FailureDetector.prototype,
-      'endInterval',
-      endInterval =>
-        function (this: FailureDetector, nowMs, lateMs) {
-          for (let leftMs = lateMs; leftMs >= 0; leftMs -= 200) endInterval.call(this, nowMs, 0)
-        },
-    ),
-  'failover: never backs off after a false suspicion': () =>
-    replace(
-      FailureDetector.prototype,
-      'heard',
-      heard =>
-        function (this: FailureDetector, sid, heartbeat) {
-          return heard.call(this, sid, heartbeat, Number.POSITIVE_INFINITY)
-        },
-    ),
-  'failover: does not extend the sessions that it inherits': () =>
-    replace(SessionTracker.prototype, 'extendAll', () => () => {}),
-  'failover: ignores a leader that calls back': () =>
-    replace(Following.prototype, 'calledBack', () => connection => connection.destroy()),
-  'failover: is ready although nobody can reach it': () =>
-    replace(FastFailover.prototype, 'explainUnreachable', () => () => null),
-  'failover: a client stays with a server that has been replaced': () =>
-    replace(ServerWatch.prototype, 'sent', () => () => {}),
-  'keeps what its leader told it to cut': () => replace(Database.prototype, 'truncate', () => nothing),
-  'forgets what it has logged when it loses its leader': () =>
-    Object.defineProperty(Learner.prototype, 'uncommitted', { get: () => [], configurable: true }),
-  'forgets the sessions in a leader’s database': () =>
-    replace(
-      Database.prototype,
-      'restore',
-      restore =>
-        async function (this: Database, zxid, stream) {
-          await restore.call(this, zxid, stream)
-          this.sessions.clear()
-        },
-    ),
-  'sends learners a history that lacks a write now and then': () =>
-    replace(
-      Database.prototype,
-      'apply',
-      apply =>
-        function (this: Database, decoded, entry) {
-          const { header } = decoded
-          if (header.zxid % 16n !== 7n) return apply.call(this, decoded, entry)
-          const refused = encodeEntry({ ...header, type: opCode.error }, { type: 'error', err: -1 }, null)
-          return apply.call(this, decoded, refused)
-        },
-    ),
-  'loses a watch now and then': () =>
-    replace(
-      Watches.prototype,
-      'dataChanged',
-      dataChanged =>
-        function (this: Watches, path, zxid, node) {
-          if (zxid % 4n !== 0n) dataChanged.call(this, path, zxid, node)
-        },
-    ),
-  'lets a resumed session read before its earlier writes': () =>
-    replace(ClientConnection.prototype, 'holdRequests', () => () => () => {}),
-  'answers reads in the middle of a session’s end': () =>
-    Object.defineProperty(DataTree.prototype, 'isPartial', { get: () => false, configurable: true }),
-  'never expires a session': () => replace(SessionTracker.prototype, 'expire', () => () => []),
-  'cuts one transaction too many': () =>
-    replace(
-      Database.prototype,
-      'truncate',
-      truncate =>
-        function (this: Database, zxid) {
-          return truncate.call(this, zxid - 1n)
-        },
-    ),
-  'serves on without a leader': () => replace(Clients.prototype, 'end', () => () => {}),
-  'says that a refused write was carried out': () =>
-    replace(
-      DataTree.prototype,
-      'apply',
-      apply =>
-        function (this: DataTree, header, txn, watches) {
-          const applied = apply.call(this, header, txn, watches)
-          return txn.type === 'error' ? { ...applied, err: 0, node: this.nodes.get('/k0')! } : applied
-        },
-    ),
-  'leaves ephemerals behind': () => replace(DataTree.prototype, 'ephemeralsOf', () => () => new Set()),
-  'writes whatever version was asked for': () =>
-    replace(
-      Preparer.prototype,
-      'prepare',
-      prepare =>
-        function (this: Preparer, request, wallMs) {
-          const { opCode: code, body } = request
-          if (code === opCode.setData) body.bytes.writeInt32BE(-1, body.end - 4)
-          return prepare.call(this, request, wallMs)
-        },
-    ),
-  'applies half of a multi': () =>
-    replace(
-      DataTree.prototype,
-      'apply',
-      apply =>
-        function (this: DataTree, header, txn, watches) {
-          if (txn.type !== 'multi' || header.zxid % 8n !== 0n) return apply.call(this, header, txn, watches)
-          const half = apply.call(this, header, { ...txn, txns: txn.txns.slice(0, 1) }, watches)
-          return { ...half, parts: txn.txns.map(() => half.parts![0]!) }
-        },
-    ),
-  'puts a configuration in force before it is agreed on': () =>
-    replace(
-      Membership.prototype,
-      'see',
-      see =>
-        async function (this: Membership, configuration) {
-          await see.call(this, configuration)
-          this.activate(configuration)
-        },
-    ),
+export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
+  'acknowledges a transaction before it is durable': {
+    file: `${server}/storage/txn-log.ts`,
+    right: 'listeners.push(listener)',
+    wrong: 'listeners.push(null); queueMicrotask(() => listener?.durable(zxid, entry, true))',
+  },
+  'acknowledges a database before it is durable': {
+    file: `${server}/storage/database.ts`,
+    right: 'async saveSnapshot(): Promise<void> {',
+    wrong:
+      'async saveSnapshot(isHidden) { if (!isHidden) return void this.saveSnapshot(true).catch(() => {});',
+  },
+  'takes the snapshot of a leader with another history': {
+    file: `${server}/quorum/history/history-guard.ts`,
+    right: 'await restore()',
+    wrong: 'return restore()',
+  },
+  'truncates committed transactions for a leader with another history': {
+    file: `${server}/quorum/history/history-guard.ts`,
+    right: 'if (zxid >= this.#committedZxid) return',
+    wrong: 'if (true) return',
+  },
+  'never saves a database': returning(
+    `${server}/storage/database.ts`,
+    'async saveSnapshot(): Promise<void> {',
+  ),
+  'forgets the epoch it has promised': returning(
+    `${server}/quorum/epoch-files.ts`,
+    'setAccepted(epoch: bigint): Promise<void> {',
+    'Promise.resolve()',
+  ),
+  'forgets the epoch it has joined': returning(
+    `${server}/quorum/epoch-files.ts`,
+    'setCurrent(epoch: bigint): Promise<void> {',
+    'Promise.resolve()',
+  ),
+  'stands for election as if it had nothing': {
+    file: 'zab/src/election.ts',
+    right: 'this.#initial = { zxid: history.lastZxid,',
+    wrong: 'this.#initial = { zxid: 0n,',
+  },
+  'commits what one server has': {
+    file: 'zab/src/leader.ts',
+    right: 'this.#commitUpTo(this.#durableZxid(zxid))',
+    wrong: 'this.#commitUpTo(zxid)',
+  },
+  'leads on without a quorum': returning(
+    'zab/src/leader.ts',
+    'checkQuorum(nowMs: number, limitMs: number): void {',
+  ),
+  'failover: waits for syncLimit although a quorum suspects the leader': returning(
+    `${server}/quorum/failover/failure-detector.ts`,
+    'isDeposed(leader: Sid, rule: QuorumRule): boolean {',
+    'false',
+  ),
+  'failover: leaves a leader that only this server suspects': returning(
+    `${server}/quorum/failover/failure-detector.ts`,
+    'isDeposed(leader: Sid, rule: QuorumRule): boolean {',
+    'this.isSuspected(leader)',
+  ),
+  'failover: counts its own pause against the others': {
+    file: `${server}/quorum/failover/failure-detector.ts`,
+    right: 'endInterval(nowMs: number, lateMs: number): void {',
+    wrong:
+      'endInterval(nowMs, lateMs) { for (; lateMs >= 200; lateMs -= 200) this.endInterval(nowMs, 0); lateMs = 0;',
+  },
+  'failover: never backs off after a false suspicion': {
+    file: `${server}/quorum/failover/failure-detector.ts`,
+    right: 'deposedUntilMs !== null && nowMs < deposedUntilMs',
+    wrong: 'false',
+  },
+  'failover: does not extend the sessions that it inherits': {
+    file: `${server}/sessions/session-tracker.ts`,
+    right: 'if (graceMs === 0) return',
+    wrong: 'if (true) return',
+  },
+  'failover: ignores a leader that calls back': returning(
+    `${server}/quorum/following.ts`,
+    'calledBack(connection: Connection, received: Buffer): void {',
+    'connection.destroy()',
+  ),
+  'failover: is ready although nobody can reach it': {
+    file: `${server}/quorum/failover/fast-failover.ts`,
+    right: 'this.#wasReached ? [] : this.#cutOff()',
+    wrong: '[]',
+  },
+  'failover: a client stays with a server that has been replaced': {
+    file: 'zookeeper-client/src/server-watch.ts',
+    right: 'if (this.#terms === null || this.#awaitedSinceMs !== null) return',
+    wrong: 'if (true) return',
+  },
+  'keeps what its leader told it to cut': returning(
+    `${server}/storage/database.ts`,
+    'async truncate(zxid: bigint): Promise<void> {',
+  ),
+  'forgets what it has logged when it loses its leader': {
+    file: 'zab/src/learner.ts',
+    right: "this.#phase === 'broadcast' ? [...this.#pending] : []",
+    wrong: '[]',
+  },
+  'forgets the sessions in a leader’s database': {
+    file: `${server}/storage/database.ts`,
+    right: 'this.sessions = await deserializeDatabase(stream, this.tree)',
+    wrong: 'this.sessions = await deserializeDatabase(stream, this.tree); this.sessions.clear()',
+  },
+  'sends learners a history that lacks a write now and then': {
+    file: `${server}/storage/database.ts`,
+    right: 'const applied = this.#apply(decoded, entry)',
+    wrong: `if (decoded.header.zxid % 16n === 7n)
+      entry = encodeEntry({ ...decoded.header, type: -1 }, { type: 'error', err: -1 }, null)
+    const applied = this.#apply(decoded, entry)`,
+    also: [
+      {
+        file: `${server}/storage/database.ts`,
+        right: 'import { decodeEntry,',
+        wrong: 'import { decodeEntry, encodeEntry,',
+      },
+    ],
+  },
+  'loses a watch now and then': {
+    file: `${server}/tree/watches.ts`,
+    right: 'count(this.notified.changed,',
+    wrong: 'if (zxid % 4n !== 0n) count(this.notified.changed,',
+  },
+  'lets a resumed session read before its earlier writes': returning(
+    `${server}/clients/connection.ts`,
+    'holdRequests(): () => void {',
+    '() => {}',
+  ),
+  'answers reads in the middle of a session’s end': {
+    file: `${server}/tree/data-tree.ts`,
+    right: 'return this.#closing !== null',
+    wrong: 'return false',
+  },
+  'never expires a session': {
+    file: `${server}/sessions/session-tracker.ts`,
+    right: 'while (this.#nextExpiryMs <= nowMs) {',
+    wrong: 'while (false) {',
+  },
+  'cuts one transaction too many': {
+    file: `${server}/storage/database.ts`,
+    right: 'async truncate(zxid: bigint): Promise<void> {',
+    wrong: 'async truncate(zxid) { zxid--;',
+  },
+  'serves on without a leader': returning(`${server}/clients/clients.ts`, 'end(reason: string): void {'),
+  'says that a refused write was carried out': {
+    file: `${server}/tree/data-tree.ts`,
+    right: 'const applied = this.#apply(header, txn, watches)',
+    wrong: `let applied = this.#apply(header, txn, watches)
+    if (txn.type === 'error') applied = { ...applied, err: 0, node: this.nodes.get('/k0') }`,
+  },
+  'leaves ephemerals behind': {
+    file: `${server}/tree/data-tree.ts`,
+    right: 'return this.ephemerals.get(sessionId) ?? emptySet',
+    wrong: 'return emptySet',
+  },
+  'writes whatever version was asked for': {
+    file: `${server}/writes/preparer.ts`,
+    right: 'prepare(request: WriteRequest, wallMs: number): Prepared {',
+    wrong: `prepare(request, wallMs) {
+    if (request.opCode === opCode.setData) request.body.bytes.writeInt32BE(-1, request.body.end - 4);`,
+  },
+  'applies half of a multi': {
+    file: `${server}/tree/data-tree.ts`,
+    right: 'const applied = this.#apply(header, txn, watches)',
+    wrong: `const isHalved = txn.type === 'multi' && header.zxid % 8n === 0n
+    let applied = this.#apply(header, isHalved ? { ...txn, txns: txn.txns.slice(0, 1) } : txn, watches)
+    if (isHalved) applied = { ...applied, parts: txn.txns.map(() => applied.parts[0]) }`,
+  },
+  'puts a configuration in force before it is agreed on': {
+    file: `${server}/members/membership.ts`,
+    right: 'await this.#write(files => files.propose(configuration))',
+    wrong: 'await this.#write(files => files.propose(configuration)); this.activate(configuration)',
+  },
 }

@@ -1,8 +1,8 @@
-import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
+import type { PlantedBug } from '@vivarium/simulator'
 import { type Features, requireFeatures } from './features.ts'
 
 /** Each bug names the features without which no seed can find it. */
-const bugs: Readonly<Record<string, PlantedBug & { needs: Partial<Features> }>> = {
+export const plantedBugs: Readonly<Record<string, PlantedBug & { needs: Partial<Features> }>> = {
   'a returning replica keeps the keys whose tombstones it has missed': {
     needs: { changesBrokers: true },
     file: 'broker/src/replication/outdated-followers.ts',
@@ -128,17 +128,7 @@ const bugs: Readonly<Record<string, PlantedBug & { needs: Partial<Features> }>> 
   },
 }
 
-export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(bugs).map(([name, bug]) => [
-    name,
-    () => {
-      plant(bug)
-      requireFeatures(bug.needs)
-    },
-  ]),
-)
-
-/** Returns the bugs that no longer apply, because the code that they replace has changed. */
-export function staleBugs(): string[] {
-  return staleAmong(bugs)
+/** Makes the simulation skip the seeds that would hardly find this bug. */
+export function focusOn(bug: string): void {
+  requireFeatures(plantedBugs[bug]!.needs)
 }

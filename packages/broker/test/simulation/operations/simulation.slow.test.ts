@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { staleBugs } from './planted-bugs.ts'
 import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
@@ -43,8 +42,4 @@ test('overlapping operations lose no record, bring back no deleted record, and n
 
 test('the same seed always gives the same history', async () => {
   assert.deepEqual(await live(12), await live(12))
-})
-
-test('every planted bug still applies to the code', () => {
-  assert.deepEqual(staleBugs(), [], 'Update the replaced code in planted-bugs.ts')
 })
