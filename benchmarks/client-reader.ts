@@ -12,12 +12,11 @@ type Arguments = [string, string, string, Setup, string, string]
 
 const [client, broker, topic, setup, shape, records] = process.argv.slice(2) as Arguments
 const isProduction = setup === 'production'
-const groupId = `reader-${process.pid}`
 const isBatch = shape === 'batch'
 
 /** Each gives all records of the topic to a function, one by one or in the batches in which they come. */
-const readers: Record<string, (take: Take) => Promise<unknown>> = {
-  async ours(take) {
+const readers: Record<string, (groupId: string, take: Take) => Promise<unknown>> = {
+  async ours(groupId, take) {
     const cluster = new Cluster({ bootstrapServers: broker, tls: isProduction && tls })
     const consumer = new GroupConsumer(cluster, { groupId, topics: [topic], startAt: 'earliest' })
     if (isBatch)
@@ -26,9 +25,9 @@ const readers: Record<string, (take: Take) => Promise<unknown>> = {
       })
     return consumer.eachRecord(({ value }) => take(value))
   },
-  kafkajs: take => readWith(kafkajs as unknown as typeof adapter, take),
-  adapter: take => readWith(adapter, take),
-  async '@platformatic/kafka'(take) {
+  kafkajs: (groupId, take) => readWith(kafkajs as unknown as typeof adapter, groupId, take),
+  adapter: (groupId, take) => readWith(adapter, groupId, take),
+  async '@platformatic/kafka'(groupId, take) {
     const consumer = new Consumer({
       groupId,
       clientId: 'bench',
@@ -37,10 +36,11 @@ const readers: Record<string, (take: Take) => Promise<unknown>> = {
     })
     for await (const { value } of await consumer.consume({ topics: [topic], mode: 'earliest' })) take(value)
   },
-  async Confluent(take) {
+  async Confluent(groupId, take) {
     const consumer = confluentClient(broker, setup).consumer({
       'group.id': groupId,
       'auto.offset.reset': 'earliest',
+      'check.crcs': true,
       // By default, a batch has at most 32 records.
       'js.consumer.max.batch.size': -1,
     })
@@ -50,7 +50,7 @@ const readers: Record<string, (take: Take) => Promise<unknown>> = {
   },
 }
 
-async function readWith({ Kafka, logLevel }: typeof adapter, take: Take): Promise<void> {
+async function readWith({ Kafka, logLevel }: typeof adapter, groupId: string, take: Take): Promise<void> {
   const consumer = new Kafka({ brokers: [broker], logLevel: logLevel.NOTHING }).consumer({ groupId })
   await consumer.connect()
   await consumer.subscribe({ topic, fromBeginning: true })
@@ -66,18 +66,23 @@ function run(consumer: Pick<adapter.Consumer, 'run'>, take: Take): Promise<void>
   })
 }
 
-const count = Number(records)
-/** The first part warms the program up. */
-const warmUp = Math.floor(count / 4)
-const finished = Promise.withResolvers<void>()
-let seen = 0
-let before = process.cpuUsage()
-void readers[client]!(() => {
-  seen++
-  if (seen === warmUp) before = process.cpuUsage()
-  if (seen === count) finished.resolve()
-})
-await finished.promise
+/**
+ * Reads the whole topic in a new group. Only a whole read counts all the work, because clients fetch and decode
+ * very different amounts ahead.
+ */
+function readAll(groupId: string): Promise<void> {
+  const finished = Promise.withResolvers<void>()
+  let left = Number(records)
+  const take = () => {
+    if (--left === 0) finished.resolve()
+  }
+  readers[client]!(groupId, take).catch(finished.reject)
+  return finished.promise
+}
+
+await readAll(`warm-up-${process.pid}`)
+const before = process.cpuUsage()
+await readAll(`reader-${process.pid}`)
 const { user, system } = process.cpuUsage(before)
-console.log((user + system) / (count - warmUp))
+console.log((user + system) / Number(records))
 process.exit()

@@ -7,7 +7,7 @@ import { program } from '../tools/interop/peers.ts'
 export type Setup = 'plain' | 'production'
 
 export const lingerMs = 5
-/** The benchmark's broker has a self-signed certificate. Its verification would cost nothing per record. */
+/** The benchmark's broker has a CA of its own. Verifying its certificate would cost nothing per record. */
 export const tls = { rejectUnauthorized: false }
 
 /** Returns a value that zstd shrinks to about a third, as it does with usual events. */

@@ -45,7 +45,18 @@ const senders: Record<string, () => Promise<Send>> = {
       compression,
       ...(isProduction && { tls }),
     })
-    return messages => producer.send({ messages: messages.map(({ key, value }) => ({ topic, key, value })) })
+    // Its `send` makes a request of each call. Only its stream collects records into batches. A batch
+    // never fills, so that it lingers like those of the other clients.
+    const batchSize = 2 * calls * recordsPerCall
+    const stream = producer.asStream({ batchSize, batchTime: lingerMs, highWaterMark: batchSize })
+    const waiting: (() => void)[] = []
+    stream.on('flush', ({ count }) => {
+      for (const acknowledge of waiting.splice(0, count / recordsPerCall)) acknowledge()
+    })
+    return messages => {
+      for (const { key, value } of messages) stream.write({ topic, key, value })
+      return new Promise<void>(resolve => waiting.push(resolve))
+    }
   },
   async Confluent() {
     const producer = confluentClient(broker, setup).producer({

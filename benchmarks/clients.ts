@@ -119,11 +119,12 @@ async function fill(cluster: Cluster, topic: string, size: number, setup: Setup)
 export const method = `These rows show how much CPU time a client program uses per record, in all its threads. The topic has ${partitions} partitions on a Vivarium
 broker. "Confluent" is \`@confluentinc/kafka-javascript\`, in which the C library librdkafka does the work.
 
-- Consumers belong to a consumer group, and access the value of each record. \`@platformatic/kafka\` always delivers single records.
-- Producers send strings with \`acks=all\` and idempotence. A producer that passes one record to each \`send\` keeps ${shapes[0]!.calls} calls in flight.
-  A producer that passes ${shapes[1]!.recordsPerCall} records keeps ${shapes[1]!.calls} calls in flight.
-- Vivarium's producer and Confluent's linger for ${lingerMs} ms. \`@platformatic/kafka\` has no such option, so it sends more and smaller batches.
-- In the "kafkajs API" rows, the same program runs once with \`vivarium/kafkajs\` and once with kafkajs, each with its default settings.`
+- A consumer reads the whole topic in a new group, after one such read as a warm-up, and accesses the value of each record.
+  \`@platformatic/kafka\` always delivers single records, and is the only one that does not verify checksums.
+- Producers send strings with \`acks=all\`, idempotence and a linger of ${lingerMs} ms; \`@platformatic/kafka\` does that through \`asStream\`. A producer
+  that passes one record to each call keeps ${shapes[0]!.calls} calls in flight, and one that passes ${shapes[1]!.recordsPerCall} records keeps ${shapes[1]!.calls}.
+- In the "kafkajs API" rows, the same program runs once with \`vivarium/kafkajs\` and once with kafkajs, each with its default settings.
+  kafkajs then writes without idempotence, and does not merge calls into batches.`
 
 /** Measures all clients in turn on the same broker, which is Vivarium's, because it is faster. */
 export async function* measure(options: Options): AsyncGenerator<Row> {

@@ -17,18 +17,20 @@ import { type Figure, less, more, type Row } from './results.ts'
 import { inRounds, type Turn } from './rounds.ts'
 import { parsing } from './rsyslog-parsing.ts'
 import { cpuSecondsOf, memoryMbOf, Servers, until } from './servers.ts'
-import { ours } from './sides.ts'
+import { ours, plainCopy } from './sides.ts'
 
 export const method = `An agent sends two log files to a monitor over TLS, and the monitor publishes their lines to one broker.
 
-- **Backlog:** the first file holds a million lines of 160 bytes. The benchmark measures how fast these lines reach the topic.
+- **Idle agent:** neither file grows.
+- **Backlog:** the first file holds a million lines of 166 bytes. The benchmark measures how fast these lines reach the topic.
 - **Line to webhook:** the benchmark appends 100 lines to the second file, and each line triggers a different alert rule. The latency is the
   time from writing a line until the webhook receives the alert.
 
 Debian's rsyslog ships the same backlog to the same broker in two ways. "rsyslog" parses the same fields with \`mmnormalize\`, and writes them
-as JSON with the monitor's compression and acknowledgements. It still does less: it gets a rule for the one statement in the file, whereas
-the monitor finds the template of any message, evaluates its alert rules, and receives the lines over TLS. "rsyslog, only copying lines"
-neither parses nor compresses, and shows the limit. Vivarium's CPU time includes the agent's. All processes run on one machine.`
+as JSON with the monitor's compression and acknowledgements. It still does less: it copies the timestamp as text, and gets a rule for the one
+statement in the file, whereas the monitor finds the template of any message, evaluates its alert rules, and receives the lines over TLS.
+"${plainCopy}" neither parses nor compresses, so it shows the limit, and the summary leaves it out. Vivarium's CPU time
+includes the agent's. All processes run on one machine.`
 
 const backlogLines = 1_000_000
 /**
@@ -106,15 +108,15 @@ export async function* measure(options: Options): AsyncGenerator<Row> {
 
   const own = { pids: [agent, monitor], file: logs.zookeeper, topic: topics.logs }
   if (isWanted(rows.backlogCpu)) {
-    const turns: Record<string, Turn> = { ours: round => shipBacklog(kafka, own, `backlog-${round}.`) }
+    const turns: Record<string, Turn> = { ours: () => shipBacklog(kafka, own) }
     for (const [name, shipper] of await startRsyslogs(stack, { kafka, broker, folder }))
-      turns[name] = round => shipBacklog(kafka, shipper, `backlog-${round}.`)
+      turns[name] = () => shipBacklog(kafka, shipper)
     yield* await inRounds(options, turns)
   }
   const growth = async () => {
     const figures: Figure[] = []
     for (let n = 1; n <= backlogs; n++) {
-      await shipBacklog(kafka, own, `round-${n}.`)
+      await shipBacklog(kafka, own)
       if (n === 1 || n === backlogs)
         figures.push(less(n === 1 ? rows.firstMemory : rows.lastMemory, 'MB', memoryMbOf(monitor)))
     }
@@ -138,21 +140,25 @@ interface Shipper {
   topic: string
 }
 
-/**
- * Appends a backlog whose last line contains `word`, and measures the shipper until that line is in the
- * topic.
- */
-async function shipBacklog(kafka: Cluster, { pids, file, topic }: Shipper, word: string): Promise<Figure[]> {
-  const backlog = lines(backlogLines, word)
+/** Appends a backlog, and measures the shipper until the topic has a record for each line. */
+async function shipBacklog(kafka: Cluster, { pids, file, topic }: Shipper): Promise<Figure[]> {
+  const backlog = lines(backlogLines)
+  const wanted = (await recordsIn(kafka, topic)) + backlogLines
   const cpu = () => pids.reduce((sum, pid) => sum + cpuSecondsOf(`/proc/${pid}`), 0)
   const [startedMs, startCpu] = [performance.now(), cpu()]
   await appendFile(file, backlog)
-  await untilNewest(kafka, topic, word)
+  await until(async () => (await recordsIn(kafka, topic)) >= wanted, { timeoutMs: 300_000, intervalMs: 50 })
   const cpuSeconds = cpu() - startCpu
   return [
     more('backlog', 'lines/s', (backlogLines * 1000) / (performance.now() - startedMs)),
     less(rows.backlogCpu, 'µs/line', (cpuSeconds * 1e6) / backlogLines),
   ]
+}
+
+async function recordsIn(kafka: Cluster, topic: string): Promise<number> {
+  const [found] = await kafka.refresh([topic])
+  const all = found!.partitions.map((_, partition) => ({ topic, partition }))
+  return (await new Admin(kafka).listOffsets(all, 'latest')).reduce((sum, { offset }) => sum + offset, 0)
 }
 
 /** Waits until the newest record of a topic contains the word. */
@@ -194,7 +200,7 @@ async function startRsyslogs(
   }
   return [
     ['rsyslog', await start('parsed', parsing)],
-    ['rsyslog, only copying lines', await start('copied')],
+    [plainCopy, await start('copied')],
   ]
 }
 

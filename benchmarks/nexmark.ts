@@ -23,11 +23,12 @@ const apacheGraceSeconds = 60
 
 export const method = `Four queries read a backlog of four partitions with exactly-once, beside Kafka Streams 3.9. Each round is a new application in the same
 process, and includes its shutdown. Before the rounds, each side repeats the query until a pass is no more than 5 % faster than the best so
-far. The benchmark fails unless every pass of both sides gives exactly the rows that SQLite computes.
+far. The benchmark fails unless every pass of both sides gives the rows that SQLite computes.
 
 Vivarium's grace period is one second. Kafka Streams gets an hour for joins and ${apacheGraceSeconds} s for windows, because its tasks drift apart on a
-backlog, and with a short grace period it drops the slower tasks' records behind a repartition as late. So it keeps more state, and leaves the
-windows of the last minutes open.`
+backlog, and with a short grace period it drops the slower tasks' records behind a repartition as late. So it keeps more state. It also never
+emits the last windows of queries 5 and 7, which spares it some work, and only the first two of their five minutes are compared. The bids
+are spread evenly over the partitions, because otherwise it would need a still longer grace period.`
 
 interface Input {
   readonly queries: readonly Query[]

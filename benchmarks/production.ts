@@ -20,8 +20,9 @@ const fullSpeed = 0
 const secondsPerTurn = 3
 
 export const method = `Four franz-go producers write keyed 1 KB records as fast as they can to ${partitions} partitions on three brokers, with \`acks=all\`, idempotence, zstd
-and a linger of 5 ms. A consumer group reads every record. Clients and replicas connect with TLS. Bytes are counted before compression,
-until the last record has reached the consumer. The clients take much of this machine's CPU time, so the servers' own CPU time is shown too.
+and a linger of 5 ms. Each buffers up to 5 MB, so its batches grow while the brokers are busy. A consumer group reads every record.
+Clients and replicas connect with TLS. Bytes are counted before compression, until the last record has reached the consumer. The
+clients take much of this machine's CPU time, so the servers' own CPU time is shown too.
 
 The ceiling is an estimate for a machine with many cores: the rate for each broker of the cluster at which its main thread would use a whole
 core. Three brokers carry three times that rate. Larger batches raise the ceiling, and the disk or the network may set a lower one.`

@@ -36,7 +36,7 @@ export const published: Readonly<Record<string, Selection>> = {
       'cold history',
       'kill -9 of a broker',
     ],
-    rows: /^(?!(produce|fetch|commit).*99th|.*fsync.*: |.*of the main thread|.*without it|.*: memory)/,
+    rows: /^(?!(produce|fetch|commit).*99th|.*fsync.*: |.*of the main thread|.*: memory)/,
   },
   Streams: { only: ['exactly once'], rows: /./ },
   Nexmark: { only: [''], rows: /./ },
@@ -66,7 +66,8 @@ failover, each round starts a new ensemble, kills its leader with \`kill -9\`, a
 connections, so their rate depends more on the latency of a request.
 
 The "cold history" rows measure reads from disk. Six connections read 1 GB of old records, which the benchmark evicts from the
-page cache every 250 ms. Meanwhile, a consumer group reads 1,000 new records per second from the same broker, and reports their latency.`,
+page cache every 250 ms. Meanwhile, a consumer group reads 1,000 new records per second from the same broker, and reports their latency,
+both without that reading and beside it.`,
   'Kafka: replication': `All three brokers share one disk. In the fsync rows, each partition has its own producer, which sends 16 KB batches.
 "fsync on" means that the topic has \`flush.messages=1\`.
 

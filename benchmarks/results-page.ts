@@ -2,7 +2,7 @@
 // from the rows.
 import { defaultWarmUpSeconds } from './options.ts'
 import { defaultLimits, minComparedRounds } from './rounds.ts'
-import { titleOf } from './sides.ts'
+import { plainCopy, titleOf } from './sides.ts'
 
 /** A row of a table, by the titles of its columns. */
 export type Cells = Readonly<Record<string, string>>
@@ -175,7 +175,10 @@ function fair(row: Cells, coldSides: readonly string[]): Cells {
 }
 
 function summaryOf(all: readonly Cells[]): string {
-  const worstFirst = all.flatMap(ratiosOf).sort((a, b) => a.advantage - b.advantage)
+  const worstFirst = all
+    .flatMap(ratiosOf)
+    .filter(({ title }) => title !== ratioTitleOf(plainCopy))
+    .sort((a, b) => a.advantage - b.advantage)
   const worst = worstFirst.find(({ isLoss }) => isLoss) ?? worstFirst[0]
   const toApache = worstFirst.filter(({ title }) => title === ratioTitleOf('apache'))
   const last = [...new Set([toApache.find(({ isLoss }) => isLoss), worst])].filter(

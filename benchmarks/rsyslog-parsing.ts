@@ -1,4 +1,4 @@
-// Lets rsyslog turn the lines of logs.ts into the records that the monitor publishes.
+// Lets rsyslog turn the lines of logs.ts into JSON records with the fields that the monitor parses.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Processing } from '../tools/interop/syslog-daemons.ts'

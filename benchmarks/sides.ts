@@ -12,6 +12,9 @@ export type Peer = (typeof peers)[number]
 export const ownRoot = fileURLToPath(new URL('..', import.meta.url))
 export const ours = { name: 'ours', root: ownRoot } as const satisfies Side
 
+/** The title of a peer that does much less work than Vivarium, and only shows what the machine can do. */
+export const plainCopy = 'rsyslog, only copying lines'
+
 const titles: Readonly<Record<string, string>> = { ours: 'Vivarium', apache: 'Apache', kraft: 'Kafka 4' }
 
 /** The title of a side's column. */

@@ -26,6 +26,8 @@ import (
 
 const (
 	recordBytes = 1000
+	// A producer at full speed then buffers less than Java's 32 MB. With the default of 50,000, a run would mostly drain its buffers.
+	maxBufferedRecords = 5000
 	// Records that have not arrived this long after a run count as lost.
 	drainTimeout = 60 * time.Second
 )
@@ -58,7 +60,8 @@ func main() {
 	produce := func(codec string, rate, seconds float64) result {
 		for len(producers[codec]) < *producerCount {
 			producers[codec] = append(producers[codec], connect(bootstrap,
-				kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(5*time.Millisecond), kgo.ProducerBatchCompression(codecs[codec])))
+				kgo.DefaultProduceTopic(topic), kgo.MaxBufferedRecords(maxBufferedRecords),
+				kgo.ProducerLinger(5*time.Millisecond), kgo.ProducerBatchCompression(codecs[codec])))
 		}
 		return run(producers[codec], rate, seconds)
 	}
@@ -138,9 +141,10 @@ func run(producers []*kgo.Client, rate, seconds float64) result {
 		})
 	}
 	all := await(count * *groupCount)
+	elapsed := time.Since(began) - start
 	slices.Sort(all)
 	quantile := func(q float64) float64 { return all[int(q*float64(len(all)-1))].Seconds() * 1000 }
-	return result{count, (time.Since(began) - start).Seconds(), quantile(0.5), quantile(0.99)}
+	return result{count, elapsed.Seconds(), quantile(0.5), quantile(0.99)}
 }
 
 // Returns the latencies when this many records have arrived.
