@@ -139,4 +139,12 @@ export const foundBySeeds: Breaches = {
       title: 'a fetch session is renewed',
     },
   ],
+  'zookeeper-client/src/recipes/queue.ts': [
+    {
+      right: "await ensure(zk, path, 'persistent')",
+      wrong: "await ensure(zk, path, 'container')",
+      test: 'zookeeper-client/test/recipes-together.unit.test.ts',
+      title: 'a slow consumer does not delete an unread item',
+    },
+  ],
 }

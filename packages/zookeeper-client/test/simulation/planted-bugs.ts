@@ -57,11 +57,6 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     right: '!name.startsWith(itemPrefix)',
     wrong: 'false',
   },
-  'lets a server delete an empty queue, so that the names of items repeat': {
-    file: `${recipes}/queue.ts`,
-    right: "await ensure(zk, path, 'persistent')",
-    wrong: "await ensure(zk, path, 'container')",
-  },
   'repeats a write whose reply was lost': {
     file: `${recipes}/receipts.ts`,
     right: 'if (!isMissing) return true',
