@@ -36,7 +36,7 @@ export const published: Readonly<Record<string, Selection>> = {
       'cold history',
       'kill -9 of a broker',
     ],
-    rows: /^(?!(produce|fetch|commit).*99th|.*fsync.*: |.*of the main thread|.*: memory)/,
+    rows: /^(?!(produce|fetch|commit).*99th|.*fsync.*: |.*of the main thread|.*: memory|.*librdkafka)/,
   },
   Streams: { only: ['exactly once'], rows: /./ },
   Nexmark: { only: [''], rows: /./ },
@@ -44,7 +44,7 @@ export const published: Readonly<Record<string, Selection>> = {
     only: [
       'write 100 bytes, one',
       'write 1000 bytes, 100',
-      'read 100 bytes, one record',
+      'API: read 100 bytes, one record',
       'read 1000 bytes, one batch',
     ],
     rows: /./,
@@ -77,9 +77,8 @@ that measurement than the other systems do, which may lower its memory use.`,
   'Kafka: transactions': `Eight producers run transactions back to back on one broker. Apache Kafka makes a producer back off for 20 ms while the
 broker completes that producer's previous transaction. That limits its rate. The latency of a commit is measured separately, while the
 producers offer both brokers the same rate.`,
-  'Kafka: failover': `Three producers write steadily to 12 partitions on three brokers. Each producer uses a different client library. The
-benchmark kills a broker that is not the controller, and reports each producer's slowest write. Brokers and producers use their default
-timeouts.`,
+  'Kafka: failover': `Producers of different client libraries write steadily to 12 partitions on three brokers. The benchmark kills a broker that is not the
+controller, and reports a producer's slowest write. Brokers and producers use their default timeouts.`,
   Scale: scale.method,
   Controller: controller.method,
   Streams:

@@ -26,13 +26,13 @@ const headlines: Readonly<Record<string, string>> = {
 
 /** The names under which the summary shows other rows, if they have the worst ratio. */
 const fullNames: Readonly<Record<string, string>> = {
+  'three servers: one write at a time, 99th percentile': 'ZooKeeper writes, one at a time, 99th percentile',
   backlog: 'parsing and shipping a backlog of log lines',
   'backlog: CPU': 'CPU time for parsing and shipping a log line',
 }
 
 /** The workloads that Kafka 4 runs too. */
 const mainWorkloads = [
-  'three brokers, acks=all, 16 KB batches',
   'three brokers, 100 partitions, fsync on',
   'produce, 1 MB batches',
   'fetch, 64 KB',
@@ -44,7 +44,7 @@ export function isMainWorkload(workload: string): boolean {
   return mainWorkloads.includes(workload)
 }
 
-/** A favourable ratio is published only if its interval ends within this factor of the estimate. */
+/** A win is published only if its interval ends within this factor of the estimate. */
 const widestInterval = 1.5
 const ratioPrefix = 'ratio to '
 const originPrefix = 'Measured with '
@@ -104,8 +104,8 @@ ${summaryOf([...sections.values()].flatMap(({ rows }) => rows))}
   main Kafka workloads. The CPU time and memory of a Kafka cluster include its ZooKeeper server or KRaft controller.
 - A ratio is Vivarium's value divided by the other system's value. Parentheses give the 95 % confidence interval.
 - A ratio is marked as a tie if its interval includes 1, and as a loss if the whole interval favours the other system.
-- A ratio that favours Vivarium is left out if the other system was still warming up ("not warm"), or if its interval reaches beyond
-  ${widestInterval} times the estimate ("too noisy"). A ratio that favours the other system is never left out.
+- A ratio that favours Vivarium is left out if the other system was still warming up ("not warm"), and so is a win whose interval reaches
+  beyond ${widestInterval} times the estimate ("too noisy"). A ratio that favours the other system is never left out.
 - The summary shows losses in bold, and ends with the worst loss against Apache and the worst result of all. Each section names its commit and its machine.
 
 **Method**
@@ -166,10 +166,11 @@ function ratiosOf(row: Cells) {
 /** Replaces each favourable ratio that proves too little with the reason. */
 function fair(row: Cells, coldSides: readonly string[]): Cells {
   const cells = { ...row }
-  for (const { title, advantage, width } of ratiosOf(row)) {
+  for (const { title, cell, advantage, width } of ratiosOf(row)) {
     if (advantage <= 1) continue
     if (coldSides.map(ratioTitleOf).includes(title)) cells[title] = 'not warm'
-    else if (width > widestInterval) cells[title] = 'too noisy'
+    // A tie claims nothing, however wide its interval is.
+    else if (width > widestInterval && !cell.endsWith(' tie')) cells[title] = 'too noisy'
   }
   return cells
 }

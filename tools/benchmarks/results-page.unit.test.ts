@@ -49,8 +49,9 @@ test('each section has the rows of one commit, and names that commit', () => {
 
 test('a win is left out if the peer was cold or the interval is wide, but a loss never is', () => {
   const rows = asCells([
-    row('won', { apache: [10, 20, 40], kraft: slower }),
+    row('won', { apache: [5, 10, 20], kraft: slower }),
     row('lost', { apache: [1000, 2000, 4000], kraft: faster }),
+    row('tied', { apache: [40, 80, 160] }),
     row('failed', { apache: [0, 30, 60] }),
   ])
   const page = withResults('', sections, {
@@ -61,6 +62,7 @@ test('a win is left out if the peer was cold or the interval is wide, but a loss
   })
   assert.match(page, /^\| won .* too noisy .* not warm /m)
   assert.match(page, /^\| lost .* loss .* loss /m)
+  assert.match(page, /^\| tied .* tie /m)
   assert.match(page, /^\| failed [^x\n]*$/m)
 })
 
