@@ -20,7 +20,7 @@ export interface DaemonCommand {
   env: NodeJS.ProcessEnv
 }
 
-/** What rsyslog does with each line before it writes it. */
+/** The configuration with which rsyslog processes each line before it writes it. */
 export interface Processing {
   /** Further modules and templates. */
   declarations: string
