@@ -26,7 +26,7 @@ for (const peer of ['apache-4.4', 'mirror-maker'] as const) {
   if (problem !== null) throw new Error(problem)
 }
 await using folder = await temporaryFolder()
-await using apache = await LoneBroker.start('apache-4.4', [], { heapMb: 2048 })
+await using apache = await LoneBroker.start('apache-4.4', [], { jvmFlags: ['-Xmx2048m'] })
 await using ours = await LoneBroker.start('ours')
 // The producer would warn of each new partition whose leader is not ready yet.
 await using source = new Cluster({ bootstrapServers: apache.address, retryForMs: timeoutMs, logger: false })

@@ -34,11 +34,12 @@ export async function* measure(options: Options): AsyncGenerator<Row> {
 }
 
 async function filledBroker(kind: 'ours' | 'apache-4.4'): Promise<LoneBroker> {
-  const broker = await LoneBroker.start(kind, [
+  const settings = [
     'share.coordinator.state.topic.replication.factor=1',
     'share.coordinator.state.topic.min.isr=1',
     'share.coordinator.state.topic.num.partitions=3',
-  ])
+  ]
+  const broker = await LoneBroker.start(kind, settings, { jvmFlags: ['-Xmx384m'] })
   await using cluster = new Cluster({ bootstrapServers: [broker.address] })
   await new Admin(cluster).createTopics([{ name: 'jobs', partitions }])
   const producer = new Producer(cluster)

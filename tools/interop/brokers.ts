@@ -1,22 +1,21 @@
-import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { freePort } from '../../packages/test-support/src/free-ports.ts'
 import { keepingOldRecords } from '../../packages/test-support/src/inspectable-cluster.ts'
-import { shortLived } from '../../packages/test-support/src/java.ts'
+import type { ServerProcess } from '../../packages/test-support/src/server-process.ts'
 import { until as poll } from '../../packages/test-support/src/until.ts'
-import { classpath, type PeerName } from './peers.ts'
-import { pathOf } from './programs.ts'
-
-/**
- * On a busy machine, three of Apache’s brokers that start at once need more than a minute, and so do clients.
- */
-const startTimeoutMs = 180_000
+import {
+  type BrokerKind,
+  launchBroker,
+  recentOutputOf,
+  startTimeoutMs,
+  untilStarted,
+} from './broker-launcher.ts'
+import type { PeerName } from './peers.ts'
 
 /** A broker process: a Vivarium broker, or Apache's 3.9 with the same settings, port and data directory. */
 export class BrokerProcess implements AsyncDisposable {
@@ -26,8 +25,7 @@ export class BrokerProcess implements AsyncDisposable {
   readonly errors: string[] = []
   readonly #folder: string
   readonly #zookeeperConnect: string
-  #child: ChildProcess | null = null
-  #output = ''
+  #process: ServerProcess | null = null
   #wasKilled = false
 
   private constructor(
@@ -72,13 +70,12 @@ export class BrokerProcess implements AsyncDisposable {
   }
 
   startOurs(): Promise<void> {
-    return this.#start(pathOf('../../bin/kafka-server-start.sh'), [])
+    return this.#start('ours')
   }
 
   async startApache(peer: PeerName = 'apache-3.9'): Promise<void> {
     if (this.#wasKilled) await this.#untilUnregistered()
-    const log = `-Dlog4j.configuration=file:${pathOf('log4j.properties')}`
-    return this.#start('java', [...shortLived, '-Xmx384m', log, '-cp', classpath(peer), 'kafka.Kafka'])
+    return this.#start(peer)
   }
 
   /**
@@ -92,27 +89,17 @@ export class BrokerProcess implements AsyncDisposable {
   }
 
   /** Starts the process and waits for the log line that reports its start. */
-  async #start(command: string, options: readonly string[]): Promise<void> {
-    this.#output = ''
+  async #start(kind: BrokerKind): Promise<void> {
     this.#wasKilled = false
-    const child = spawn(command, [...options, this.#settingsFile])
-    this.#child = child
+    const started = launchBroker(kind, this.#settingsFile)
+    this.#process = started
     let hasStarted = false
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.on('data', (text: Buffer) => {
-        const output = this.#output + text
-        // Checked here, because later lines can push this one out of the kept output between two polls.
-        hasStarted ||= output.includes('started (kafka.server.KafkaServer)')
-        this.#output = output.slice(-20_000)
-        this.errors.push(...(String(text).match(/^.*(?:\] ERROR |Exception).*$/gm) ?? []))
-      })
-    }
-    const deadlineMs = performance.now() + startTimeoutMs
-    while (!hasStarted) {
-      if (child.exitCode !== null || child.signalCode !== null || performance.now() > deadlineMs)
-        throw new Error(`broker ${this.id} does not start:\n${this.#output}`)
-      await delay(50)
-    }
+    started.onOutput(text => {
+      // Checked here, because later lines can push this one out of the kept output between two polls.
+      hasStarted ||= started.output.includes('started (kafka.server.KafkaServer)')
+      this.errors.push(...(text.match(/^.*(?:\] ERROR |Exception).*$/gm) ?? []))
+    })
+    await untilStarted(started, `broker ${this.id}`, () => hasStarted)
   }
 
   /** The lines of its server.properties. */
@@ -121,7 +108,7 @@ export class BrokerProcess implements AsyncDisposable {
   }
 
   get pid(): number {
-    return this.#child!.pid!
+    return this.#process!.pid
   }
 
   get logDir(): string {
@@ -129,25 +116,16 @@ export class BrokerProcess implements AsyncDisposable {
   }
 
   get output(): string {
-    return this.#output
+    return recentOutputOf(this.#process)
   }
 
-  kill(): Promise<void> {
+  async kill(): Promise<void> {
     this.#wasKilled = true
-    return this.#end('SIGKILL')
+    await this.#process?.stop('SIGKILL')
   }
 
-  stop(): Promise<void> {
-    return this.#end('SIGTERM')
-  }
-
-  async #end(signal: 'SIGKILL' | 'SIGTERM'): Promise<void> {
-    const child = this.#child
-    this.#child = null
-    if (child === null || child.exitCode !== null || child.signalCode !== null) return
-    const exit = new Promise(resolve => child.once('exit', resolve))
-    child.kill(signal)
-    await exit
+  async stop(): Promise<void> {
+    await this.#process?.stop('SIGTERM')
   }
 
   openZooKeeper(): ZooKeeper {

@@ -1,16 +1,19 @@
-import { execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
-import { nodeNetwork } from '@vivarium/platform/node'
+import { temporaryFolder } from '../../packages/test-support/src/embedded-server.ts'
 import { freePorts } from '../../packages/test-support/src/free-ports.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
-import { until } from './brokers.ts'
-import { classpath, type PeerName } from './peers.ts'
-import { pathOf } from './programs.ts'
+import type { ServerProcess } from '../../packages/test-support/src/server-process.ts'
+import {
+  accepts,
+  type BrokerKind,
+  formatStorage,
+  launchBroker,
+  recentOutputOf,
+  testJvmFlags,
+  untilStarted,
+} from './broker-launcher.ts'
 
 const ticksPerSecond = 100
 
@@ -26,84 +29,50 @@ const settingsOfAll = [
 /** A cluster with one broker: Apache's in any version, or ours. Disposing of it kills the broker. */
 export class LoneBroker implements AsyncDisposable {
   readonly address: string
-  readonly #pid: number
-  #parts: AsyncDisposableStack
-  #output = ''
+  readonly #process: ServerProcess
+  readonly #parts: AsyncDisposableStack
 
-  private constructor(port: number, pid: number, parts: AsyncDisposableStack) {
-    this.#pid = pid
+  private constructor(port: number, server: ServerProcess, parts: AsyncDisposableStack) {
+    this.#process = server
     this.address = `127.0.0.1:${port}`
     this.#parts = parts
   }
 
   /** Starts a broker and waits until it accepts connections. `more` are extra lines of server.properties. */
   static async start(
-    kind: 'ours' | PeerName,
+    kind: BrokerKind,
     more: readonly string[] = [],
-    { heapMb = 384 } = {},
+    { jvmFlags = testJvmFlags } = {},
   ): Promise<LoneBroker> {
     const [port, controllerPort] = (await freePorts(2)) as [number, number]
     await using parts = new AsyncDisposableStack()
-    const folder = await mkdtemp(join(tmpdir(), 'lone-broker-'))
-    parts.defer(() => rm(folder, { recursive: true, force: true }))
+    const { path: folder } = parts.use(await temporaryFolder())
     const settings = join(folder, 'server.properties')
-    const isWithoutZooKeeper = kind.startsWith('apache-4')
+    const isWithoutZooKeeper = kind === 'apache-4' || kind === 'apache-4.4'
     const own = isWithoutZooKeeper ? withController(port, controllerPort) : await withZooKeeper(port, parts)
     const lines = [...own, `log.dirs=${join(folder, 'logs')}`, ...settingsOfAll, ...more]
     await writeFile(settings, lines.join('\n'))
-    const log = `-Dlog4j.configuration=file:${pathOf('log4j.properties')}`
-    const java = kind === 'ours' ? [] : [`-Xmx${heapMb}m`, log, '-cp', classpath(kind)]
-    if (isWithoutZooKeeper) {
-      const format = ['format', '--standalone', '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', settings]
-      await promisify(execFile)('java', [...java, 'kafka.tools.StorageTool', ...format])
-    }
-    const child =
-      kind === 'ours'
-        ? spawn(pathOf('../../bin/kafka-server-start.sh'), [settings])
-        : spawn('java', [...java, 'kafka.Kafka', settings])
-    parts.defer(async () => {
-      if (child.exitCode !== null || child.signalCode !== null) return
-      const exit = once(child, 'exit')
-      child.kill('SIGKILL')
-      await exit
-    })
-    const broker = new LoneBroker(port, child.pid!, parts)
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', (text: Buffer) => {
-        broker.#output = (broker.#output + text).slice(-20_000)
-      })
-    await until(
-      () => child.exitCode !== null || accepts(port),
-      () => `the broker does not start:\n${broker.output}`,
-    )
-    if (child.exitCode !== null) throw new Error(`the broker has exited:\n${broker.output}`)
-    broker.#parts = parts.move()
-    return broker
+    if (isWithoutZooKeeper) await formatStorage(kind, settings, { isStandalone: true })
+    const server = launchBroker(kind, settings, jvmFlags)
+    parts.defer(() => server.stop())
+    await untilStarted(server, 'the broker', () => accepts(port))
+    return new LoneBroker(port, server, parts.move())
   }
 
   /** CPU time that it has used. */
   cpuSeconds(): number {
-    const [, fields] = readFileSync(`/proc/${this.#pid}/stat`, 'utf8').split(') ')
+    const [, fields] = readFileSync(`/proc/${this.#process.pid}/stat`, 'utf8').split(') ')
     const [user, system] = fields!.split(' ').slice(11, 13)
     return (Number(user) + Number(system)) / ticksPerSecond
   }
 
   /** The last lines of its log. */
   get output(): string {
-    return this.#output
+    return recentOutputOf(this.#process)
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#parts.disposeAsync()
-  }
-}
-
-export async function accepts(port: number): Promise<boolean> {
-  try {
-    ;(await nodeNetwork.connect({ host: '127.0.0.1', port }, { timeoutMs: 1_000 })).destroy()
-    return true
-  } catch {
-    return false
   }
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { shortLived } from '../../packages/test-support/src/java.ts'
-import { classpath, program } from './peers.ts'
+import { classpath, type PeerName, program } from './peers.ts'
 
 export interface Outcome {
   exitCode: number
@@ -40,7 +40,7 @@ export function runProgram(
 
 /** Runs a class of Apache's with `java`. */
 export function java(
-  peer: 'apache-3.9' | 'apache-4' | 'apache-4.4' | 'kafka-2.8',
+  peer: PeerName,
   mainClass: string,
   args: readonly string[],
   options?: Pick<ProgramOptions, 'input' | 'timeoutMs'>,

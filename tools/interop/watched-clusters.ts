@@ -4,13 +4,12 @@ import { join } from 'node:path'
 import { Cluster } from '@vivarium/kafka-client'
 import { temporaryFolder } from '../../packages/test-support/src/embedded-server.ts'
 import { freePorts } from '../../packages/test-support/src/free-ports.ts'
-import { shortLived } from '../../packages/test-support/src/java.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
-import { ServerProcess } from '../../packages/test-support/src/server-process.ts'
+import type { ServerProcess } from '../../packages/test-support/src/server-process.ts'
 import { until } from '../../packages/test-support/src/until.ts'
-import { accepts } from './lone-broker.ts'
-import { classpath, type PeerName, program } from './peers.ts'
-import { linesOf, pathOf, runProgram } from './programs.ts'
+import { accepts, formatStorage, launchBroker, testJvmFlags } from './broker-launcher.ts'
+import { classpath, program } from './peers.ts'
+import { pathOf } from './programs.ts'
 
 export interface Member {
   start(): Promise<void>
@@ -38,10 +37,6 @@ export const readerProperties = [
 ].join('\n')
 
 const startMs = 300_000
-const jvm = (peer: PeerName) => [
-  ...[...shortLived, '-Xmx320m', '-cp', classpath(peer)],
-  ...[`-Dlog4j.configuration=file:${pathOf('log4j.properties')}`, `-Dlog4j2.level=INFO`],
-]
 
 function member(
   parts: AsyncDisposableStack,
@@ -145,7 +140,7 @@ export async function apacheWithZooKeeper(parts: AsyncDisposableStack): Promise<
       ])
       const exporter = program('jmx-exporter', 'jmx_prometheus_javaagent-1.0.1.jar')
       const agent = `-javaagent:${exporter}=${host}:${metricsPort}:${pathOf('../../config/jmx-exporter.yaml')}`
-      const launch = () => new ServerProcess('java', [agent, ...jvm('apache-3.9'), 'kafka.Kafka', file])
+      const launch = () => launchBroker('apache-3.9', file, [...testJvmFlags, agent])
       return { ...own, member: member(parts, launch, () => serves(own.admin)) }
     }),
   )
@@ -173,13 +168,8 @@ export async function stockApache(parts: AsyncDisposableStack): Promise<Watched>
         'FileAppender',
       )
       writeFileSync(`${file}.log4j`, `${toFile}log4j.appender.out.File=${file}.log\n`)
-      const launch = () =>
-        new ServerProcess('java', [
-          ...jvm('apache-3.9'),
-          `-Dlog4j.configuration=file:${file}.log4j`,
-          'kafka.Kafka',
-          file,
-        ])
+      const flags = [...testJvmFlags, `-Dlog4j.configuration=file:${file}.log4j`]
+      const launch = () => launchBroker('apache-3.9', file, flags)
       return { ...own, member: member(parts, launch, () => serves(own.admin)) }
     }),
   )
@@ -198,13 +188,9 @@ export async function apacheWithKRaft(parts: AsyncDisposableStack): Promise<Watc
   ]
   const node = async (lines: readonly string[], isReady: () => Promise<boolean>) => {
     const file = await settingsFile(parts, [...common, ...lines])
-    const format = ['kafka.tools.StorageTool', 'format', '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', file]
-    linesOf(await runProgram('java', [...jvm('apache-4.4'), ...format]))
-    return member(
-      parts,
-      () => new ServerProcess('java', [...jvm('apache-4.4'), 'kafka.Kafka', file]),
-      isReady,
-    )
+    await formatStorage('apache-4.4', file)
+    const flags = [...testJvmFlags, '-Dlog4j2.level=INFO']
+    return member(parts, () => launchBroker('apache-4.4', file, flags), isReady)
   }
   const voters = await Promise.all(
     ports.map((port, index) =>
@@ -240,7 +226,7 @@ export async function singleNode(parts: AsyncDisposableStack): Promise<Watched> 
     'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'offsets.topic.replication.factor=1',
   ])
-  const launch = () => new ServerProcess(pathOf('../../bin/kafka-server-start.sh'), [file])
+  const launch = () => launchBroker('ours', file)
   const broker = member(parts, launch, () => serves(own.admin))
   await broker.start()
   return { voters: [], brokers: [broker], kafka: own }

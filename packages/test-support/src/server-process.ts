@@ -25,10 +25,9 @@ export class ServerProcess {
 
   constructor(command: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
     this.#child = spawn(command, args, { env: { ...process.env, ...env } })
-    for (const stream of [this.#child.stdout!, this.#child.stderr!])
-      stream.on('data', (chunk: Buffer) => {
-        this.output = `${this.output}${chunk}`.slice(-keptOutput)
-      })
+    this.onOutput(text => {
+      this.output = `${this.output}${text}`.slice(-keptOutput)
+    })
   }
 
   /** Starts one of our servers from its sources. */
@@ -50,6 +49,11 @@ export class ServerProcess {
 
   get hasExited(): boolean {
     return this.#child.exitCode !== null || this.#child.signalCode !== null
+  }
+
+  onOutput(listener: (text: string) => void): void {
+    for (const stream of [this.#child.stdout!, this.#child.stderr!])
+      stream.on('data', (chunk: Buffer) => listener(String(chunk)))
   }
 
   signal(name: NodeJS.Signals): void {

@@ -3,12 +3,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../../../packages/test-support/src/free-ports.ts'
-import { shortLived } from '../../../../packages/test-support/src/java.ts'
-import { ServerProcess } from '../../../../packages/test-support/src/server-process.ts'
+import type { ServerProcess } from '../../../../packages/test-support/src/server-process.ts'
+import { accepts, formatStorage, launchBroker, recentOutputOf, untilStarted } from '../../broker-launcher.ts'
 import { type BrokerProcess, until } from '../../brokers.ts'
-import { accepts } from '../../lone-broker.ts'
-import { classpath } from '../../peers.ts'
-import { java, linesOf, pathOf } from '../../programs.ts'
 
 class ApacheServer implements AsyncDisposable {
   readonly file: string
@@ -21,28 +18,14 @@ class ApacheServer implements AsyncDisposable {
   }
 
   get output(): string {
-    return this.#process?.output.slice(-5_000) ?? ''
+    return recentOutputOf(this.#process)
   }
 
   async restart(peer: 'apache-3.9' | 'apache-4.4', settings: readonly string[]): Promise<void> {
     await this.#process?.stop('SIGTERM')
     writeFileSync(this.file, settings.join('\n'))
-    const log = `-Dlog4j.configuration=file:${pathOf('log4j.properties')}`
-    const started = new ServerProcess('java', [
-      ...shortLived,
-      '-Xmx384m',
-      log,
-      '-cp',
-      classpath(peer),
-      'kafka.Kafka',
-      this.file,
-    ])
-    this.#process = started
-    await until(
-      () => started.hasExited || accepts(this.#port),
-      () => `${peer} does not start:\n${this.output}`,
-    )
-    if (started.hasExited) throw new Error(`${peer} has exited:\n${this.output}`)
+    this.#process = launchBroker(peer, this.file)
+    await untilStarted(this.#process, peer, () => accepts(this.#port))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -86,14 +69,7 @@ export async function leaveForKafka4(
   const ofBroker = [...kept, ...quorum, 'process.roles=broker', `node.id=${ours.id}`]
 
   writeFileSync(controller.file, ofController.join('\n'))
-  linesOf(
-    await java('apache-3.9', 'kafka.tools.StorageTool', [
-      'format',
-      `--cluster-id=${clusterId}`,
-      '-c',
-      controller.file,
-    ]),
-  )
+  await formatStorage('apache-3.9', controller.file, { clusterId })
   await controller.restart('apache-3.9', [...ofController, ...migration])
   await ours.stop()
   await broker.restart('apache-3.9', [...ours.settings, ...quorum, ...migration])
