@@ -136,6 +136,8 @@ export const carelessClients: readonly Incident[] = [
     impact: /^ZooKeeper still serves/,
     cause: /znodes: \/scheduler\/done has \d+ of them, mostly created by 127.0.0.14$/,
     blames: { client: '127.0.0.14', path: '/scheduler/done' },
+    // On a slow machine, the flood keeps the server's queue full for as long as this rule waits.
+    alsoRaises: ['OutstandingRequests'],
     keepsServing: true,
     pages: { 'zookeeper/clients': /\/scheduler\/done\s*9,001\s*\+/ },
     async stage(site, parts) {
@@ -310,6 +312,7 @@ export const ensembleWide: readonly Incident[] = [
     impact: /^ZooKeeper still serves/,
     cause: /znodes: 127.0.0.33 has created most of that$/,
     blames: { client: '127.0.0.33' },
+    alsoRaises: ['OutstandingRequests'],
     keepsServing: true,
     async stage(site, parts) {
       const session = (await hostAt(site, parts, '127.0.0.33')).open({ sessionTimeoutMs: 40_000 })
