@@ -7,10 +7,9 @@ import { temporaryFolder } from '../../packages/test-support/src/embedded-server
 import { type Row, rowsIn, tableOf } from './table.ts'
 
 const skip = process.platform === 'win32' && 'the checks are shell scripts'
-const parts = ['recent', 'old', 'new', 'broken']
 
 /** Makes a repository of two commits, whose parts do what `script` says. */
-function project(folder: string, script = '[ "$2" != broken ]') {
+function project(folder: string, script = '[ "$2" != broken ]', parts = ['recent', 'old', 'new', 'broken']) {
   const git = (...args: string[]) =>
     execFileSync('git', ['-c', 'user.name=A', '-c', 'user.email=a@example.org', ...args], { cwd: folder })
   const commit = () => {
@@ -72,6 +71,19 @@ test('an interruption keeps the results so far, and the row of the interrupted p
   const { run, rows, earlier } = project(folder.path, '[ "$2" != old ] || kill $$')
   assert.match(run().stderr, /old was interrupted by SIGTERM/)
   assert.deepEqual([rows().slice(0, 2), rows()[2]!.result], [earlier.slice(0, 2), 'passed'])
+})
+
+test('parts that can share the machine run side by side, and the others run alone', { skip }, async () => {
+  await using folder = await temporaryFolder()
+  // Each of the two sharing parts ends only after the other has started.
+  const script = `touch ".git/$2.started"
+    until [ -e .git/interop-watch.started ] && [ -e .git/interop-clients.started ]; do sleep 0.05; done
+    if [ "$2" = fuzz ]; then ls .git/interop-watch.ended .git/interop-clients.ended || exit; fi
+    echo done; touch ".git/$2.ended"`
+  const { run, rows } = project(folder.path, script, ['interop-watch', 'fuzz', 'interop-clients'])
+  const { status, lines } = run()
+  assert.deepEqual([status, rows().map(({ result }) => result)], [0, ['passed', 'passed', 'passed']])
+  assert.ok(lines.includes('interop-watch | done'))
 })
 
 test('uncommitted changes are refused, because no commit would describe the run', { skip }, async () => {

@@ -1,11 +1,13 @@
 // `npm run parts`: runs the long checks that are most overdue, and keeps their results in `.ci/parts.md`.
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { createInterface } from 'node:readline'
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { fetchPeer, whatIs } from '../interop/peers.ts'
 import { peersOf, scenarios } from '../interop/scenarios.ts'
-import { dueParts, type Row, rowsIn, tableOf } from './table.ts'
+import { canShareMachine, dueParts, type Row, rowsIn, tableOf } from './table.ts'
 
 const tableFile = '.ci/parts.md'
 const checks = resolve('.ci/run')
@@ -21,9 +23,18 @@ const program = new Command('npm run parts --')
     'start no part that, judged by its last run, would end after this time',
     positive,
   )
+  .option(
+    '--jobs <count>',
+    'how many parts may run at the same time, of those that can share the machine',
+    positive,
+    2,
+  )
   .addHelpText('after', '\nExamples:\n  npm run parts -- --minutes 60\n  npm run parts -- fuzz invariants')
   .parse()
-const { minutes: maxMinutes = Number.POSITIVE_INFINITY } = program.opts<{ minutes?: number }>()
+const { jobs, minutes: maxMinutes = Number.POSITIVE_INFINITY } = program.opts<{
+  jobs: number
+  minutes?: number
+}>()
 const named = program.args
 
 if (outputOf('git', 'status', '--porcelain', '--', '.', `:!${tableFile}`) !== '')
@@ -35,25 +46,48 @@ const chosen =
   named.length > 0 ? readRows().filter(({ part }) => named.includes(part)) : dueParts(readRows(), ageOf)
 if (chosen.length === 0) console.log(`All parts have passed on ${commit}.`)
 
+let isInterrupted = false
+const running = new Set<Promise<unknown>>()
 for (const last of chosen) {
+  const isShared = canShareMachine(last.part)
+  while (running.size >= (isShared ? jobs : 1)) await Promise.race(running)
+  if (isInterrupted) break
   if (process.uptime() / 60 + (last.minutes ?? 0) > maxMinutes) {
     console.log(`${last.part}: left out, because too little time remains`)
     continue
   }
-  const row = await run(last)
+  // Parts share the cache of downloads, so only one downloads at a time.
+  const missing = await missingPrerequisitesOf(last.part)
+  if (missing.length > 0) {
+    record({ ...last, commit, result: `needs ${missing.join('; ')}` })
+    continue
+  }
+  const job: Promise<unknown> = run(last.part).then(() => running.delete(job))
+  running.add(job)
+  if (!isShared) await job
+}
+await Promise.all(running)
+
+async function run(part: string): Promise<void> {
+  const startedMs = performance.now()
+  const child = spawn(checks, ['--part', part], { stdio: ['ignore', 'pipe', 'pipe'] })
+  for (const stream of [child.stdout, child.stderr])
+    createInterface(stream).on('line', line => console.log(`${part} | ${line}`))
+  const [status, signal] = await once(child, 'close')
+  if (signal !== null) {
+    console.error(`${part} was interrupted by ${signal}, so its row stays as it was.`)
+    process.exitCode = 1
+    isInterrupted = true
+    return
+  }
+  const result = status === 0 ? 'passed' : 'failed'
+  record({ part, commit, result, minutes: Math.ceil((performance.now() - startedMs) / 60_000) })
+}
+
+function record(row: Row): void {
   writeFileSync(tableFile, tableOf(readRows().map(other => (other.part === row.part ? row : other))))
   console.log(`${row.part}: ${row.result}`)
   if (row.result !== 'passed') process.exitCode = 1
-}
-
-async function run({ part, minutes }: Row): Promise<Row> {
-  const missing = await missingPrerequisitesOf(part)
-  if (missing.length > 0) return { part, commit, result: `needs ${missing.join('; ')}`, minutes }
-  const startedMs = performance.now()
-  const { status, signal } = spawnSync(checks, ['--part', part], { stdio: 'inherit' })
-  if (signal !== null) program.error(`${part} was interrupted by ${signal}, so its row stays as it was.`)
-  const result = status === 0 ? 'passed' : 'failed'
-  return { part, commit, result, minutes: Math.ceil((performance.now() - startedMs) / 60_000) }
 }
 
 /** Downloads the programs that a part tests against, and returns the names of those that cannot be had. */

@@ -13,11 +13,21 @@ const head = `# The long checks
 
 Each row shows the last run of one part of \`.ci/run --all\`. \`npm run parts\` runs the parts and writes this table. A part that has not
 passed on a recent commit proves nothing about today's code. [ARCHITECTURE.md](../ARCHITECTURE.md#where-promises-are-tested) says which
-promise rests on which test.
+promise rests on which test. The minutes of a part include the time that it lost to other parts beside it.
 
 | part | commit | result | minutes |
 |---|---|---|---:|
 `
+
+/**
+ * These parts leave a core idle for much of their time, and pass on a busy machine. All others run alone: they
+ * use every core, or they judge timings.
+ */
+const sharingParts = new Set(['interop-buckets', 'interop-clients', 'interop-watch', 'interop-zookeeper'])
+
+export function canShareMachine(part: string): boolean {
+  return sharingParts.has(part)
+}
 
 /** Returns a row for each of `parts`, whether or not the table has one. */
 export function rowsIn(table: string, parts: readonly string[]): Row[] {
@@ -38,13 +48,18 @@ export function tableOf(rows: readonly Row[]): string {
 
 /**
  * Returns the parts that have not passed on the present commit, beginning with those that have gone longest without a
- * run. `ageOf` counts the commits since a run. Of equally old parts, the shorter ones come first.
+ * run. `ageOf` counts the commits since a run. Of equally old parts, those that can share the machine come first, and then the shorter ones.
  */
 export function dueParts(rows: readonly Row[], ageOf: (commit: string) => number): Row[] {
   const never = Number.MAX_SAFE_INTEGER
   return rows
     .map(row => ({ row, age: row.commit === null ? never : Math.min(never, ageOf(row.commit)) }))
     .filter(({ row, age }) => age > 0 || row.result !== 'passed')
-    .sort((a, b) => b.age - a.age || (a.row.minutes ?? 0) - (b.row.minutes ?? 0))
+    .sort(
+      (a, b) =>
+        b.age - a.age ||
+        Number(canShareMachine(b.row.part)) - Number(canShareMachine(a.row.part)) ||
+        (a.row.minutes ?? 0) - (b.row.minutes ?? 0),
+    )
     .map(({ row }) => row)
 }
