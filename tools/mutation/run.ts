@@ -2,7 +2,7 @@
 // and this runs the nearest tests on a random sample of N in each area. Stryker's own runner cannot sample,
 // and all mutants would take hours. A survivor runs every stage of its area's tests; `--stages N` runs only the
 // first N stages, which are the fastest.
-// `npm run mutate -- invariants [MODULE …]` applies the hand-written mutants of `invariants/` instead.
+// `npm run mutate -- invariants [--quick] [MODULE …]` applies the hand-written mutants of `invariants/` instead.
 import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { relative } from 'node:path'
@@ -23,7 +23,7 @@ interface Mutant {
 }
 
 const usage = `Usage: npm run mutate -- [${Object.keys(areas).join(' | ')}] [--count N] [--seed TEXT] [--stages N]
-       npm run mutate -- invariants [MODULE ...]`
+       npm run mutate -- invariants [--quick] [MODULE ...]`
 
 function readArguments() {
   try {
@@ -33,6 +33,7 @@ function readArguments() {
         count: { type: 'string', default: '15' },
         seed: { type: 'string', default: `${Date.now()}` },
         stages: { type: 'string', default: 'Infinity' },
+        quick: { type: 'boolean', default: false },
         help: { type: 'boolean' },
       },
     })
@@ -47,7 +48,8 @@ if (values.help) {
   console.log(usage)
   process.exit(0)
 }
-if (positionals[0] === 'invariants') process.exit((await checkInvariants(positionals.slice(1))) ? 0 : 1)
+if (positionals[0] === 'invariants')
+  process.exit((await checkInvariants(positionals.slice(1), { isQuick: values.quick })) ? 0 : 1)
 const [count, maxStages] = [Number(values.count), Number(values.stages)]
 if (!positionals.every(name => Object.hasOwn(areas, name)) || !(count > 0 && maxStages >= 1)) {
   console.error(usage)
