@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
-import { InputDecoder } from '../src/input-encoding.ts'
+import { fileOf, InputDecoder } from '../src/input-encoding.ts'
 import { Lines } from '../src/lines.ts'
 
 const lines = ['{"name":"Jörg","price":"5 €"}', '{"name":"Anna"}']
@@ -89,4 +89,9 @@ test('files that were joined lose all their byte order marks, unless they are pi
 
 test('a file in UTF-32 is refused, and not taken for UTF-16', async () => {
   await assert.rejects(read(Buffer.from('fffe0000610000000a000000', 'hex'), true), /UTF-32/)
+})
+
+test('a pipe is no file, even if the system cannot describe its descriptor', () => {
+  const pipe = Object.assign(Readable.from([]), { fd: 2 ** 30 })
+  assert.equal(fileOf(pipe), null)
 })
