@@ -23,7 +23,16 @@ promise rests on which test. The minutes of a part include the time that it lost
  * These parts leave a core idle for much of their time, and pass on a busy machine. All others run alone: they
  * use every core, or they judge timings.
  */
-const sharingParts = new Set(['interop-buckets', 'interop-clients', 'interop-watch', 'interop-zookeeper'])
+const sharingParts = new Set([
+  'interop-administration',
+  'interop-buckets',
+  'interop-clients',
+  'interop-judges',
+  'interop-monitoring',
+  'interop-security',
+  'interop-watch',
+  'interop-zookeeper',
+])
 
 export function canShareMachine(part: string): boolean {
   return sharingParts.has(part)
