@@ -182,28 +182,33 @@ async function findPlantedBugs(
   { jobs, save }: { jobs: number; save?: true },
 ): Promise<void> {
   const { plantedBugs } = await bugsToPlantIn(system)
-  const known = JSON.parse(readFileSync(seedsFile, 'utf8')) as KnownSeeds
-  const seeds = Object.fromEntries(
-    Object.keys(plantedBugs)
-      .sort()
-      .map(bug => [bug, known[system]?.[bug] ?? 1]),
-  )
   const waiting = Object.keys(plantedBugs).filter(name => name.includes(words))
   if (waiting.length === 0) throw new Error(`no planted bug of ${system} has '${words}' in its name`)
   const all = waiting.length
   let missed = 0
   const takeOne = async () => {
     for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift()) {
-      const seed = await seedThatFinds(system, bug, seeds[bug]!)
+      const seed = await seedThatFinds(system, bug, knownSeeds()[system]?.[bug] ?? 1)
       if (seed === null) missed++
-      else seeds[bug] = seed
+      else if (save) saveSeed(system, Object.keys(plantedBugs), bug, seed)
       console.log(`${seed === null ? 'NOT FOUND' : `seed ${seed}`.padEnd(9)}  ${bug}`)
     }
   }
   await Promise.all(Array.from({ length: jobs }, takeOne))
   console.log(`${all - missed} of ${all} found`)
-  if (save) writeFileSync(seedsFile, `${JSON.stringify({ ...known, [system]: seeds }, null, 2)}\n`)
   if (missed > 0) process.exitCode = 1
+}
+
+function knownSeeds(): KnownSeeds {
+  return JSON.parse(readFileSync(seedsFile, 'utf8'))
+}
+
+/** Stores one seed at once, so that an interrupted search keeps it, and drops the seeds of bugs that are gone. */
+function saveSeed(system: System, allBugs: readonly string[], bug: string, seed: number): void {
+  const known = knownSeeds()
+  const seeds = { ...known[system], [bug]: seed }
+  known[system] = Object.fromEntries(allBugs.toSorted().map(name => [name, seeds[name] ?? 1]))
+  writeFileSync(seedsFile, `${JSON.stringify(known, null, 2)}\n`)
 }
 
 /**
@@ -222,6 +227,8 @@ function seedThatFinds(system: System, bug: string, first: number): Promise<numb
   const worker = new Worker(new URL(import.meta.url), { workerData: share, execArgv: process.execArgv })
   let last = first - 1
   let isPlanted = false
+  const progress = setInterval(() => console.error(`still searching, at seed ${last + 1}: ${bug}`), 60_000)
+  worker.once('exit', () => clearInterval(progress))
   return new Promise((resolve, reject) => {
     const found = () => (isPlanted ? resolve(last + 1) : reject(new Error(`could not plant the bug: ${bug}`)))
     worker.on('message', (report: Report) => {

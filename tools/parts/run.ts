@@ -37,7 +37,9 @@ const { jobs, minutes: maxMinutes = Number.POSITIVE_INFINITY } = program.opts<{
 }>()
 const named = program.args
 
-if (outputOf('git', 'status', '--porcelain', '--', '.', `:!${tableFile}`) !== '')
+// The runs themselves write these files.
+const results = [tableFile, 'tools/planted-seeds.json']
+if (outputOf('git', 'status', '--porcelain', '--', '.', ...results.map(file => `:!${file}`)) !== '')
   program.error(
     'The table names the commit of each run, so commit your changes first. .ci/run --part PART runs a part without the table.',
   )
