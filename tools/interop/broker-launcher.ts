@@ -19,7 +19,7 @@ export function launchBroker(
   jvmFlags: readonly string[] = testJvmFlags,
 ): ServerProcess {
   if (kind === 'ours') return new ServerProcess(pathOf('../../bin/kafka-server-start.sh'), [settingsFile])
-  // Of two flags for one property, the later one counts.
+  // The later of two flags for one property counts.
   const logging = `-Dlog4j.configuration=file:${pathOf('log4j.properties')}`
   return new ServerProcess('java', [
     logging,
