@@ -90,7 +90,13 @@ export const describeKeptTopics = api(
        */
       isDeleting: bool(),
       partitions: array({ isr: array(int32()) }),
-      replicas: array({ partition: int32(), logEndOffset: int64(), sizeBytes: int64() }),
+      replicas: array({
+        partition: int32(),
+        logEndOffset: int64(),
+        sizeBytes: int64(),
+        /** Whether the broker missed the deletion, so that a power loss may have shortened the log unnoticed. */
+        isUnconfirmed: bool({ tag: 0, taggedSince: 0 }),
+      }),
       /**
        * The offsets that consumer groups had committed for the topic. Empty unless the request names a topic.
        */
@@ -103,6 +109,7 @@ export const describeKeptTopics = api(
     }),
     /** The partitions whose logs this broker has set aside, other than those of kept topics. */
     strayLogs: array(string(), { tag: 0, taggedSince: 0 }),
+    drainedBrokers: array(int32(), { tag: 1, taggedSince: 0 }),
   },
 )
 

@@ -5,7 +5,7 @@ import { type Compact, compactInline } from './compaction/compaction.ts'
 import { type CleanerSettings, LogCleaner } from './compaction/log-cleaner.ts'
 import { Throttle } from './compaction/throttle.ts'
 import { resolveDuplicateLogs } from './directories/duplicate-logs.ts'
-import type { KeepReason } from './directories/kept-logs.ts'
+import type { KeepCircumstances } from './directories/kept-logs.ts'
 import { LogCopy } from './directories/log-copy.ts'
 import { LogDirectory } from './directories/log-directory.ts'
 import type { LogWorld } from './log-context.ts'
@@ -203,14 +203,14 @@ export class LogManager {
    * Removes a partition, but keeps its files, so that `revive` can restore the partition later.
    * @internal
    */
-  async keep(log: PartitionLog, reason: KeepReason): Promise<void> {
+  async keep(log: PartitionLog, circumstances: KeepCircumstances): Promise<void> {
     const move = this.#requested.get(log)
     move?.abort.abort()
     // Wait for the aborted move between log directories to end. Its error is ignored here, because the move
     // reports that error itself.
     await move?.done.catch(() => {})
     const directory = this.#directories.find(each => each.get(log.topic, log.partition) === log)
-    await directory?.kept.add(log, reason, () => this.setAside(log.topic, log.partition))
+    await directory?.kept.add(log, circumstances, () => this.setAside(log.topic, log.partition))
   }
 
   /** Closes a log and cancels its move. Afterwards it stays in one directory. */

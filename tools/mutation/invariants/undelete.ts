@@ -23,6 +23,14 @@ export const undelete: Breaches = {
       title: 'replicas that were in sync at the deletion',
     },
   ],
+  'kafka-client/src/admin/kept-topics.ts': [
+    {
+      right: 'missing.filter(id => !accountedFor.has(id))',
+      wrong: '[]',
+      test: 'broker/test/simulation/deletion/undelete.test.ts',
+      title: 'an undelete waits for the complete replica',
+    },
+  ],
   'broker/src/undelete/stray-logs.ts': [
     {
       right: 'if (log.logEndOffset === 0)',

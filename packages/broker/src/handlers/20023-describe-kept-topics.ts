@@ -13,7 +13,10 @@ export default forOwnTools(
     const topics = await inWindows(wanted, async topic => ({
       ...topic,
       isDeleting: (await keptTopics.store.idOf(topic.name)) !== null,
-      replicas: logs.get(topic.topicId) ?? [],
+      replicas: (logs.get(topic.topicId) ?? []).map(log => ({
+        ...log,
+        isUnconfirmed: log.isUnconfirmed ?? log.reason === 'unassigned',
+      })),
       groups: name === null ? [] : await keptTopics.store.offsetsOf(topic.topicId),
       absentBrokers: [
         ...new Set([...topic.partitions.flatMap(({ replicas }) => replicas), ...rebalancer.goal.drained]),
@@ -23,6 +26,6 @@ export default forOwnTools(
     const strayLogs = keptTopics.strayLogs.all
       .filter(({ topicId }) => !keptIds.has(topicId))
       .map(({ topic, partition }) => `${topic}-${partition}`)
-    return { topics, strayLogs }
+    return { topics, strayLogs, drainedBrokers: rebalancer.goal.drained }
   }),
 )

@@ -31,7 +31,7 @@ import { minInSyncReplicas } from '../settings/log-config.ts'
 import { AutoRebalance } from './auto-rebalance.ts'
 import { ControllerView } from './controller-view.ts'
 import { type Goal, StoredGoal } from './goal.ts'
-import { ongoingMoves, type RebalanceHost } from './host.ts'
+import { holdersOfKeptTopics, ongoingMoves, type RebalanceHost } from './host.ts'
 import { measure } from './measure.ts'
 import type { Measurement } from './measurement.ts'
 import { planRebalance } from './plan.ts'
@@ -153,20 +153,27 @@ export class Rebalancer {
       const drained = [...new Set([...this.goal.drained, ...wanted.drained])]
       const run = this.#newRun()
       const plan = await this.#planRound(run, drained)
-      const known = [
-        ...this.#broker.controller.brokersBlockingDeletions(),
-        ...this.goal.drained,
-        ...plan.brokers.map(({ id }) => id),
-      ]
-      const unknown = drained.find(id => !known.includes(id))
-      if (unknown !== undefined)
-        throw new Error(`There is no broker ${unknown}: it is not running and has no replicas`)
+      await this.#requireKnown(
+        drained,
+        plan.brokers.map(({ id }) => id),
+      )
       if (isDryRun) return plan
       await this.#goal.store({ state: 'running', drained, throttle: wanted.throttle || running.throttle })
       this.#replaceRun(run)
       this.#logPlan()
       return plan
     })
+  }
+
+  /** Rejects if one of the brokers has left no trace in the cluster, because its id is probably a typing error. */
+  async #requireKnown(brokers: readonly number[], planned: readonly number[]): Promise<void> {
+    const known = [...this.#broker.controller.brokersBlockingDeletions(), ...this.goal.drained, ...planned]
+    const others = brokers.filter(id => !known.includes(id))
+    if (others.length === 0) return
+    const holders = await holdersOfKeptTopics(this.#broker)
+    const unknown = others.find(id => !holders.has(id))
+    if (unknown !== undefined)
+      throw new Error(`There is no broker ${unknown}: it is not running and has no replicas`)
   }
 
   undrain(brokers: readonly number[]): Promise<void> {

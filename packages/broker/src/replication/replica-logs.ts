@@ -49,7 +49,7 @@ export class ReplicaLogs {
     )
     for (const log of unassigned.filter(canBeKept)) {
       await blocked
-        .run(log.name, () => this.#logs.keep(log, 'unassigned'))
+        .run(log.name, () => this.#logs.keep(log, { reason: 'unassigned' }))
         .catch(error => this.#log.error(`Could not set ${log.name} aside`, error))
     }
   }
@@ -58,9 +58,9 @@ export class ReplicaLogs {
    * Sets aside the log of a deleted topic, so that the topic can be undeleted. If that fails, the caller
    * deletes the log.
    */
-  async keepForUndelete(log: PartitionLog): Promise<void> {
+  async keepForUndelete(log: PartitionLog, { hadRole }: { hadRole: boolean }): Promise<void> {
     if (log.reserve?.isFull) return this.#log.warn(`${log.name} is not kept: its disk is full`)
-    await this.#logs.keep(log, 'deleted').then(
+    await this.#logs.keep(log, { reason: 'deleted', isUnconfirmed: !hadRole }).then(
       () =>
         this.#log.info(
           `[Broker id=${this.#brokerId}] Keeping the files of ${log.name} for vivarium undelete`,
@@ -76,7 +76,7 @@ export class ReplicaLogs {
   async setAside(log: PartitionLog, origin: string): Promise<void> {
     const prefix = `[Broker id=${this.#brokerId}]`
     if (canBeKept(log)) {
-      await this.#logs.keep(log, 'unassigned')
+      await this.#logs.keep(log, { reason: 'unassigned' })
       this.#log.warn(`${prefix} Set aside ${log.folder}, which has the records of ${origin}`)
     } else {
       const folder = await this.#logs.setAside(log.topic, log.partition)

@@ -490,7 +490,8 @@ export class ReplicaManager implements ControlledReplicas {
     if (partition !== null) await this.#forget(partition)
     const { id, random, keptTopics } = this.#broker
     const log = this.#logs.get(topic, index)
-    if (log?.topicId && (await keptTopics.isKept(log.topicId))) await this.#replicaLogs.keepForUndelete(log)
+    if (log?.topicId && (await keptTopics.isKept(log.topicId)))
+      await this.#replicaLogs.keepForUndelete(log, { hadRole: partition !== null })
     await keptTopics.strayLogs.replicaDeleted(topic, index)
     await this.#logs.delete(topic, index, random.bytes(16).toString('hex'))
     this.#log.info(`[Broker id=${id}] Deleted the log of ${topic}-${index}`)

@@ -13,7 +13,8 @@
  *
  * Invariants:
  * - A purged topic never comes back (`kept-topic-store.ts`).
- * - An undeleted partition is led only by a replica that was in sync at the deletion.
+ * - An undeleted partition is led only by a replica that was in sync at the deletion. A replica that has missed
+ *   the deletion is chosen only when no other member of that ISR can still return.
  * - No log is erased merely because ZooKeeper does not know it (`stray-logs.ts`).
  */
 import { errorCode } from '@vivarium/kafka-protocol'

@@ -13,33 +13,30 @@ export function askAll<T>(cluster: Cluster, ask: (broker: number) => Promise<T>)
   )
 }
 
-/**
- * Lists the deleted topics whose data the brokers still keep, oldest first. For each partition, `formerIsr`
- * is the ISR at the time of the deletion. `isr` lists the brokers from which the partition can be restored.
- * They are the live brokers of `formerIsr` that still have the log and share the highest log end offset.
- */
+/** Lists the deleted topics whose data the brokers still keep, oldest first. */
 export async function listKept(cluster: Cluster, name: string | null) {
   const answers = await askAll(cluster, async broker => {
-    const { topics } = checked(
+    const { topics, drainedBrokers } = checked(
       await cluster.broker(broker, describeKeptTopics, { name }),
       'Listing deleted topics',
     )
-    return topics.map(topic => ({
+    const views = topics.map(topic => ({
       ...topic,
       replicas: topic.replicas.map(replica => ({ broker, ...replica })),
     }))
+    return { broker, drainedBrokers, views }
   })
-  const topics = Array.from(Map.groupBy(answers.flat(), ({ topicId }) => topicId).values(), views => {
+  const accountedFor = new Set(answers.flatMap(({ broker, drainedBrokers }) => [broker, ...drainedBrokers]))
+  const viewsByTopic = Map.groupBy(
+    answers.flatMap(({ views }) => views),
+    ({ topicId }) => topicId,
+  )
+  const topics = Array.from(viewsByTopic.values(), views => {
     const all = views.flatMap(({ replicas }) => replicas)
     const replicas = Map.groupBy(all, ({ partition }) => partition)
-    const partitions = views[0]!.partitions.map(({ isr: formerIsr }, index) => {
-      const complete = (replicas.get(index) ?? []).filter(({ broker }) => formerIsr.includes(broker))
-      const endOffset = Math.max(...complete.map(({ logEndOffset }) => logEndOffset))
-      return {
-        formerIsr,
-        isr: complete.filter(replica => replica.logEndOffset === endOffset).map(({ broker }) => broker),
-      }
-    })
+    const partitions = views[0]!.partitions.map(({ isr }, index) =>
+      sourcesOf(isr, replicas.get(index) ?? [], accountedFor),
+    )
     // When a topic is deleted, each coordinator saves its groups' committed offsets for a later undelete.
     // While that is in progress, brokers can report different numbers of offsets for the same group. Use the
     // report with the most offsets. That report is complete, because the group's own coordinator responds
@@ -54,6 +51,30 @@ export async function listKept(cluster: Cluster, name: string | null) {
     }
   })
   return topics.sort((a, b) => a.deletedMs - b.deletedMs)
+}
+
+/**
+ * Chooses the brokers from which a partition can be restored, `isr`: those of `formerIsr`, the ISR at the time of the
+ * deletion, that have the longest log.
+ *
+ * A deletion freezes the ISR, so it may include a broker that had just lost unsynced records. If only such
+ * unconfirmed logs are at hand, the undelete waits for the other members (`awaited`), because they would
+ * truncate their logs when they return. It does not wait for those in `accountedFor`, which are live or drained.
+ */
+function sourcesOf(
+  formerIsr: number[],
+  replicas: readonly { broker: number; logEndOffset: number; isUnconfirmed: boolean }[],
+  accountedFor: ReadonlySet<number>,
+) {
+  const candidates = replicas.filter(({ broker }) => formerIsr.includes(broker))
+  const missing = formerIsr.filter(id => !candidates.some(({ broker }) => broker === id))
+  const mayLackRecords =
+    candidates.length > 0 && missing.length > 0 && candidates.every(({ isUnconfirmed }) => isUnconfirmed)
+  const awaited = mayLackRecords ? missing.filter(id => !accountedFor.has(id)) : []
+  const endOffset = Math.max(...candidates.map(({ logEndOffset }) => logEndOffset))
+  const longest = candidates.filter(({ logEndOffset }) => logEndOffset === endOffset)
+  const isr = awaited.length > 0 ? [] : longest.map(({ broker }) => broker)
+  return { formerIsr, isr, awaited, mayLackRecords }
 }
 
 /**

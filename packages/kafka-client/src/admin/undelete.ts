@@ -60,6 +60,9 @@ async function obstacleWith(
   namesake: TopicInfo | undefined,
 ): Promise<string | null> {
   const { partitions, isDeleting, absentBrokers, topicId } = kept
+  const unsure = partitions.findIndex(({ awaited }) => awaited.length > 0)
+  if (unsure >= 0)
+    return `the live replicas of partition ${unsure} missed the deletion, and may lack records that brokers ${partitions[unsure]!.awaited} have. Fix: start those brokers, or drain them if they are lost`
   const lost = partitions.findIndex(({ isr }) => isr.length === 0)
   if (lost >= 0)
     return `no live broker has partition ${lost}. It was on brokers ${partitions[lost]!.formerIsr}, which are down, have purged it to free disk space, or failed before they created its log`
@@ -135,9 +138,20 @@ class Undelete {
     } finally {
       if (this.#reservedMs !== null) await this.#release()
     }
+    this.#noteUnconfirmedPartitions()
     await this.#followUp('Could not purge the replaced topic', () => this.#purgeNamesake())
     await this.#followUp('Could not move the topic off drained brokers', () => this.#resumeDrain(replicas))
     return { ...this.#kept, notices: this.#notices }
+  }
+
+  #noteUnconfirmedPartitions(): void {
+    const indexes = this.#kept.partitions.flatMap(({ mayLackRecords }, index) =>
+      mayLackRecords ? [index] : [],
+    )
+    if (indexes.length === 0) return
+    this.#notices.push(
+      `These partitions were restored from brokers that missed the deletion, and may lack their last records if those brokers had lost power: ${indexes.join(', ')}.`,
+    )
   }
 
   /**

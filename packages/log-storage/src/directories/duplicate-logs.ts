@@ -36,7 +36,7 @@ export async function resolveDuplicateLogs(
         )
         const setAside = () => directory.setAside(log.topic, log.partition, uniqueName())
         if (log.topicId === null) await setAside()
-        else await directory.kept.add(log, 'unassigned', setAside)
+        else await directory.kept.add(log, { reason: 'unassigned' }, setAside)
       }
     }
   }

@@ -9,7 +9,7 @@ import type { KnownState } from '../recovery/log-recovery.ts'
  * Why a log was set aside: its topic was deleted, or the controller no longer assigns the replica to this
  * broker.
  */
-export type KeepReason = 'deleted' | 'unassigned'
+type KeepReason = 'deleted' | 'unassigned'
 
 /**
  * Describes a closed log that is kept on disk after its replica was removed. It includes the log's
@@ -36,7 +36,14 @@ export interface KeptLog extends KnownState {
    * True if this log has committed records that the partition's leader lacks, so it may be their only copy.
    */
   readonly isOnlyCopy?: boolean
+  /**
+   * True if the broker had restarted since the replica last had a role. A power loss may then have taken records
+   * from the log, and no controller has removed the replica from the ISR for that.
+   */
+  readonly isUnconfirmed?: boolean
 }
+
+export type KeepCircumstances = Pick<KeptLog, 'reason' | 'isUnconfirmed'>
 
 /**
  * The name of the state file for each kind of kept log. Unassigned replicas need a different name, because
@@ -107,12 +114,16 @@ export class KeptLogs {
    * Closes a log, writes its state file, and registers it as kept. The `setAside` callback renames the log's
    * directory.
    */
-  async add(log: PartitionLog, reason: KeepReason, setAside: () => Promise<string | null>): Promise<void> {
+  async add(
+    log: PartitionLog,
+    circumstances: KeepCircumstances,
+    setAside: () => Promise<string | null>,
+  ): Promise<void> {
     const { disk, clock } = this.#world
     await log.close()
     const { topic, partition, sizeBytes, logStartOffset, logEndOffset, highWatermark, cleanedTo } = log
     const kept: KeptLog = {
-      reason,
+      ...circumstances,
       topic,
       topicId: log.topicId!,
       partition,

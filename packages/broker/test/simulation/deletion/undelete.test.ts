@@ -66,6 +66,42 @@ test('an undelete uses a replica that a reassignment was adding if no original r
   assert.deepEqual(await site.read(), ['a=1', 'b=2', 'c=3'])
 })
 
+/** Broker 1 loses its unsynced records, and the topic is deleted before the controller can remove it from the ISR. */
+async function afterPowerLossDuringDeletion() {
+  const site = await scene(4, { 'offsets.topic.replication.factor': 3 })
+  await site.create([1, 3])
+  await site.write({ a: '1', b: '2', c: '3' })
+  site.server(1).losePower()
+  await site.delete()
+  await site.boot(1)
+  const [kept] = await site.kept()
+  assert.deepEqual(kept!.partitions[0]!.formerIsr, [1, 3])
+  return site
+}
+
+test('an undelete waits for the complete replica if the only live replica lost power during the deletion', async () => {
+  const site = await afterPowerLossDuringDeletion()
+  await site.kill(3)
+  await assert.rejects(site.undelete(), /may lack records that brokers 3 have. Fix: start/)
+  await site.boot(3)
+  assert.deepEqual((await site.undelete()).notices, [])
+  assert.deepEqual(await site.read(), ['a=1', 'b=2', 'c=3'])
+})
+
+test('an undelete does not wait for a broker that lost power during the deletion', async () => {
+  const site = await afterPowerLossDuringDeletion()
+  await site.kill(1)
+  assert.deepEqual((await site.undelete()).notices, [])
+  assert.deepEqual(await site.read(), ['a=1', 'b=2', 'c=3'])
+})
+
+test('an undelete warns of missing records if it has to use a replica that lost power during the deletion', async () => {
+  const site = await afterPowerLossDuringDeletion()
+  await site.kill(3)
+  await site.drain(3)
+  assert.match((await site.undelete()).notices.join(), /may lack their last records.*: 0\./)
+})
+
 test('an undelete replaces an empty topic that a client keeps recreating', async () => {
   const site = await scene(2, { 'auto.create.topics.enable': 'true' })
   const offsets = [{ ...firstPartition, offset: 1, metadata: '' }]
