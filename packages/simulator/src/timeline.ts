@@ -11,6 +11,8 @@ interface Event {
 
 /** Number of events per turn of the real event loop, which costs more than most events. */
 const realTurnEvery = 64
+/** A heap with fewer events is not worth a sweep. */
+const minSweepLength = 1_024
 
 /** Virtual time. It jumps from one scheduled event to the next. */
 export class Timeline {
@@ -19,7 +21,8 @@ export class Timeline {
   steps = 0
   #number = 0
   /** A binary heap with the next event first. */
-  readonly #heap: Event[] = []
+  #heap: Event[] = []
+  #sweepLength = minSweepLength
 
   /** The number of events that are scheduled and not cancelled, which are mostly timers. */
   get pendingCount(): number {
@@ -33,6 +36,7 @@ export class Timeline {
       number: this.#number++,
       task,
     }
+    if (this.#heap.length >= this.#sweepLength) this.#sweep()
     this.#push(event)
     return () => {
       event.task = null
@@ -58,6 +62,13 @@ export class Timeline {
       next.task()
       await (this.steps % realTurnEvery === 0 ? turn() : settled())
     }
+  }
+
+  /** Drops the cancelled events, which would otherwise take memory until their time, even if that is days away. */
+  #sweep(): void {
+    // A sorted array is a valid heap.
+    this.#heap = this.#heap.filter(({ task }) => task !== null).sort((a, b) => (isBefore(a, b) ? -1 : 1))
+    this.#sweepLength = Math.max(minSweepLength, 2 * this.#heap.length)
   }
 
   #push(event: Event): void {

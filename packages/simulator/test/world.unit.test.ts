@@ -265,3 +265,20 @@ test('an unreachable host can still open connections, and accepts connections ag
   assert.equal(await outcomeOf('b', 'a'), 'connected')
   assert.equal(await outcomeOf('c', 'a'), 'ETIMEDOUT')
 })
+
+test('events keep their order while thousands of others are cancelled', async () => {
+  const world = new World(1)
+  const expected: [atMs: number, number: number][] = []
+  const happened: typeof expected = []
+  for (let number = 0; number < 10_000; number++) {
+    const atMs = world.chance.below(500)
+    const cancel = world.timeline.after(atMs, () => happened.push([atMs, number]))
+    if (number % 10 === 0) expected.push([atMs, number])
+    else cancel()
+  }
+  await world.pass(500)
+  assert.deepEqual(
+    happened,
+    expected.toSorted(([a], [b]) => a - b),
+  )
+})
