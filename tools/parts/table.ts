@@ -28,6 +28,7 @@ const sharingParts = new Set([
   'interop-buckets',
   'interop-clients',
   'interop-judges',
+  'interop-logs',
   'interop-monitoring',
   'interop-security',
   'interop-watch',
