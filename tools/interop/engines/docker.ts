@@ -1,6 +1,6 @@
 // Runs Docker in a sandbox, and builds the project's image with it.
 import { existsSync, mkdirSync, readFileSync, realpathSync, renameSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname } from 'node:path'
 import { root } from '../../release/published.ts'
 import { program } from '../peers.ts'
 import { quote } from '../site/shell.ts'
@@ -8,6 +8,9 @@ import { onMachine, Sandbox } from './sandbox.ts'
 
 /** A closed port of the sandbox. With this proxy, an engine cannot ask any image registry. */
 export const deadProxy = 'http://127.0.0.1:9'
+
+/** Every build is given this name, because each release's Dockerfile names another version of Node. */
+const baseImage = 'node:stand-in'
 
 const git = `git -C ${quote(root)}`
 
@@ -51,7 +54,9 @@ export async function imageArchive(commit?: string): Promise<string> {
   const pack = commit === undefined ? packWorkingTree('.') : `${git} archive ${commit}`
   await onMachine(`${pack} | ${sandbox.enter} tar -x --no-same-owner --one-top-level=/source`)
   await sandbox.withNetwork(() =>
-    sandbox.run(`cd /source; docker build --file deploy/docker/Dockerfile --tag ${tag} .`),
+    sandbox.run(
+      `cd /source; docker build --file deploy/docker/Dockerfile --build-arg BASE=${baseImage} --tag ${tag} .`,
+    ),
   )
   mkdirSync(dirname(archive), { recursive: true })
   const partial = `${archive}.${process.pid}`
@@ -93,9 +98,8 @@ async function importBaseImage(sandbox: Sandbox): Promise<void> {
     await sandbox.write('/base/etc/authorities.pem', readFileSync(process.env.NODE_EXTRA_CA_CERTS, 'utf8'))
     instructions.push('ENV NODE_EXTRA_CA_CERTS=/etc/authorities.pem')
   }
-  const [, name] = /^ARG BASE=(.*)$/m.exec(readFileSync(join(root, 'deploy/docker/Dockerfile'), 'utf8'))!
   await sandbox.run(`
     ln -s ../lib/node_modules/npm/bin/npm-cli.js /base/usr/local/bin/npm
     chroot /base useradd --create-home --uid 1000 node
-    tar -c -C /base . | docker import ${instructions.map(line => `--change ${quote(line)}`).join(' ')} - ${name}`)
+    tar -c -C /base . | docker import ${instructions.map(line => `--change ${quote(line)}`).join(' ')} - ${baseImage}`)
 }
