@@ -1,6 +1,6 @@
 // Reads text in the encodings in which people save files, and refuses text whose encoding is not evident.
 import { isUtf8 } from 'node:buffer'
-import { fstatSync, ReadStream, readSync } from 'node:fs'
+import { fstatSync, readSync } from 'node:fs'
 import { decodeWestern } from '@vivarium/platform/internal/base'
 import type { Decoder } from './lines.ts'
 import { ToolError } from './tool/tool-error.ts'
@@ -34,10 +34,15 @@ export class EncodingError extends ToolError {}
 
 /** Returns the descriptor of a stream that reads a regular file, and null for any other stream. */
 export function fileOf(input: NodeJS.ReadableStream): number | null {
-  // Pipes and terminals are sockets to Node, and `fstat` can fail for them on Windows.
-  if (!(input instanceof ReadStream)) return null
   const { fd } = input as { fd?: unknown }
-  return typeof fd === 'number' && fstatSync(fd).isFile() ? fd : null
+  if (typeof fd !== 'number') return null
+  try {
+    return fstatSync(fd).isFile() ? fd : null
+  } catch (error) {
+    // Wine cannot describe a descriptor that comes from its host, but can read it like a pipe.
+    if ((error as NodeJS.ErrnoException).code === 'EBADF') return null
+    throw error
+  }
 }
 
 /** Throws if the input is a file with a line that cannot be read. Does not move the file's position. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { createReadStream } from 'node:fs'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
 import { fileOf, InputDecoder } from '../src/input-encoding.ts'
@@ -91,7 +92,7 @@ test('a file in UTF-32 is refused, and not taken for UTF-16', async () => {
   await assert.rejects(read(Buffer.from('fffe0000610000000a000000', 'hex'), true), /UTF-32/)
 })
 
-test('a pipe is no file, even if the system cannot describe its descriptor', () => {
-  const pipe = Object.assign(Readable.from([]), { fd: 2 ** 30 })
-  assert.equal(fileOf(pipe), null)
+test('input whose descriptor the system cannot describe counts as a pipe', () => {
+  const input = createReadStream('', { fd: 2 ** 30, autoClose: false })
+  assert.equal(fileOf(input), null)
 })
