@@ -1,5 +1,5 @@
 import type { Header, Producer } from '@vivarium/kafka-client'
-import { changelogKey } from '../state/changelog.ts'
+import { changelogKey, unusedChangelogKey } from '../state/changelog.ts'
 import type { Mark } from '../state/engine.ts'
 import { readTime } from '../state/rows.ts'
 import type { StateStore } from '../state/state-store.ts'
@@ -14,6 +14,12 @@ export type ChangeKind = (typeof changeKinds)[number]
 
 /** After a longer downtime, a store that is behind its changelog is rebuilt with a warning. */
 const maxDowntimeMs = tombstoneRetentionMs
+
+/**
+ * The brokers keep the changes of a backlog for at least this long. It is half of the changelog's extra day, so that
+ * they accept the necessary timestamp even from a machine whose clock is hours ahead.
+ */
+const minKeptMs = 43_200_000
 
 /** Writes the changes of one store to its changelog, and detects other writers. */
 export class ChangelogWriter {
@@ -45,6 +51,21 @@ export class ChangelogWriter {
   }
 
   /**
+   * Call it before `write`. Brokers delete a segment by its highest timestamp, so they would delete the windows of an
+   * old backlog at once, and the task's next owner would lack them. A tombstone with a recent timestamp prevents that.
+   * It comes first, because a segment can expire before its transaction has ended.
+   */
+  postponeRetention(producer: Producer, nowMs: number): void {
+    const { spec, pending } = this.#store
+    const oldestSafeMs = nowMs + minKeptMs - changelogRetentionMs(spec)
+    const values = () => pending.changes.values().filter(stored => stored !== null)
+    if (values().some(stored => readTime(stored) >= oldestSafeMs) || values().next().done) return
+    const key = unusedChangelogKey(this.#end)
+    producer.add(spec.changelog, this.#partition, key, null, nowMs - minKeptMs, this.#headers)
+    this.#written++
+  }
+
+  /**
    * Produces the store's changes of one `kind` since the last commit. Deletions have no timestamp of their
    * own, so their tombstones get `deletedAtMs`.
    */
@@ -63,7 +84,7 @@ export class ChangelogWriter {
   /**
    * Whether retention may delete the records since the last commit before a crashed instance is back. A task
    * that keeps up with its input has no need to risk that, however long the downtime. On a backlog, the records
-   * can be due for deletion at once, except in a transaction, whose marker has the current time.
+   * are due for deletion sooner, except in a transaction, whose marker has the current time.
    */
   mayExpire(nowMs: number): boolean {
     const retentionMs = changelogRetentionMs(this.#store.spec)

@@ -315,7 +315,10 @@ export class RunningTask {
   writeChangelogs(producer: Producer, kind: ChangeKind): void {
     // A watermark can change the state before the task has taken any record.
     const timestampMs = Math.max(0, this.task.streamTimeMs, this.time.watermark?.timeMs ?? 0)
-    for (const changelog of this.#changelogs.values()) changelog.write(producer, kind, timestampMs)
+    for (const changelog of this.#changelogs.values()) {
+      if (kind === 'values') changelog.postponeRetention(producer, this.#host.wallClockMs)
+      changelog.write(producer, kind, timestampMs)
+    }
   }
 
   /**

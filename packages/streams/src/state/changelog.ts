@@ -21,6 +21,14 @@ export function changelogKey({ kind }: StoreSpec, id: Id): Buffer {
   }
 }
 
+/**
+ * Returns a key that no entry has, and that every store with windows reads as one of 1970. Keys with different
+ * numbers differ, so that compaction does not replace one by another.
+ */
+export function unusedChangelogKey(number: number): Buffer {
+  return bytesOf(`\0retention${timeId(number)}${timeId(0)}${timeId(0)}`)
+}
+
 /** The id of the entry that a changelog record describes. */
 export function idOfChangelogKey(spec: StoreSpec, key: Buffer): Id {
   const id = idOf(key)

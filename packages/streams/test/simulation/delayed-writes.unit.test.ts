@@ -89,7 +89,7 @@ for (const guarantee of ['at-least-once', 'exactly-once'] as const)
     await count()
     world.machine(first).kill()
     // Meanwhile the brokers delete expired segments.
-    await world.pass(10_000)
+    await world.pass(40_000)
     await run(first, { guarantee }, disk)
     await count()
     assert.deepEqual(results, ['1', '2', '3'])

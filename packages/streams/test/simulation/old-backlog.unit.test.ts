@@ -1,0 +1,60 @@
+// Brokers delete the changelog of a window by the timestamps of its records, which are old on a backlog.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { session, sliding, tumbling } from '../../src/index.ts'
+import { changelog, first, second, setUp, words } from './stage.ts'
+
+const hourMs = 3_600_000
+const windows = { tumbling: tumbling('1h'), sliding: sliding('1h'), session: session('1h') }
+
+async function counting(window: (typeof windows)[keyof typeof windows], ageMs: number) {
+  const stage = await setUp((application, report) =>
+    application
+      .stream(words)
+      .groupByKey()
+      .window(window)
+      .count('counts')
+      .toStream()
+      .peek(count => report(`${count}`)),
+  )
+  const timestampMs = stage.admin.clock.wallMs() - ageMs
+  async function count(): Promise<void> {
+    await stage.send({ topic: words.name, key: 'jam', value: '', timestampMs })
+    await stage.world.pass(5_000)
+  }
+  return { ...stage, count }
+}
+
+for (const guarantee of ['at-least-once', 'exactly-once'] as const) {
+  for (const [kind, window] of Object.entries(windows))
+    test(`with ${guarantee}, ${kind} windows of an old backlog move to another machine with their state`, async () => {
+      const { world, run, count, results, warnings } = await counting(window, 72 * hourMs)
+      const instance = await run(first, { guarantee })
+      await count()
+      await count()
+      await instance.stop()
+      // Meanwhile the brokers delete expired segments.
+      await world.pass(40_000)
+      await run(second, { guarantee })
+      await count()
+      assert.deepEqual([results, warnings], [['1', '2', '3'], []])
+    })
+
+  test(`with ${guarantee}, each commit of an old backlog begins with a recent record that compaction keeps`, async () => {
+    const { run, count, recordsOf, admin } = await counting(windows.tumbling, 72 * hourMs)
+    await run(first, { guarantee })
+    await count()
+    await count()
+    const records = await recordsOf(changelog)
+    const isRecent = records.map(({ timestampMs }) => admin.clock.wallMs() - timestampMs < 13 * hourMs)
+    assert.deepEqual(isRecent, [true, false, true, false])
+    assert.notDeepEqual(records[0]!.key, records[2]!.key)
+  })
+
+  test(`with ${guarantee}, the changelog of a backlog of a few hours has nothing but the windows`, async () => {
+    const { run, count, recordsOf } = await counting(windows.tumbling, 6 * hourMs)
+    await run(first, { guarantee })
+    await count()
+    assert.equal((await recordsOf(changelog)).length, 1)
+  })
+}
