@@ -21,6 +21,7 @@ import { ConnectionPool, type Lane } from './connection-pool.ts'
 import { Dialer } from './dialer.ts'
 import { withGssapi } from './gssapi.ts'
 import { checkOptionNames, setInternals } from './internals.ts'
+import { KnownCoordinators } from './known-coordinators.ts'
 import { disbeliefMs, KnownTopics, type TopicInfo } from './known-topics.ts'
 import { machine } from './machine.ts'
 import { type Duty, SilentBrokers, searchFor } from './silent-brokers.ts'
@@ -64,7 +65,7 @@ export class Cluster implements AsyncDisposable {
   readonly #dialer: Dialer
   readonly #silentBrokers: SilentBrokers
   readonly #search: BrokerSearch
-  readonly #coordinators = new Map<string, number>()
+  readonly #coordinators: KnownCoordinators
   readonly #closing = new AbortController()
   #brokers = new Map<number, BrokerInfo>()
   #controllerId = -1
@@ -81,6 +82,7 @@ export class Cluster implements AsyncDisposable {
     this.clock = clock
     this.random = random
     this.#topics = new KnownTopics(this.metadataMaxAgeMs)
+    this.#coordinators = new KnownCoordinators(clock)
     this.clientId = options.clientId ?? 'vivarium'
     const settings = {
       clientId: this.clientId,
