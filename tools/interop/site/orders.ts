@@ -37,9 +37,9 @@ export class Orders implements Disposable {
     return this.#channels.request(broker, api, version, body, { timeoutMs: 20_000, purpose })
   }
 
-  async describe() {
+  async describe(informant = this.informant) {
     const request = { topics: [{ name: 'orders' }], allowAutoTopicCreation: false }
-    const { controllerId, brokers, topics } = await this.ask(this.informant, metadata, 12, request)
+    const { controllerId, brokers, topics } = await this.ask(informant, metadata, 12, request)
     return {
       controllerId,
       brokerCount: brokers.length,
@@ -63,10 +63,15 @@ export class Orders implements Disposable {
     await this.untilInSync()
   }
 
+  /** Asks every broker, because one that has been cut off still shows the replicas that were in sync before. */
   async untilInSync(): Promise<void> {
-    const count = async () => (await this.describe()).partitions.flatMap(({ isrNodes }) => isrNodes).length
+    const isInSyncFor = (broker: number) =>
+      this.describe(broker).then(
+        ({ partitions }) => partitions.flatMap(({ isrNodes }) => isrNodes).length === 9,
+        () => false,
+      )
     await until(
-      async () => (await count().catch(() => 0)) === 9,
+      async () => (await Promise.all([1, 2, 3].map(isInSyncFor))).every(Boolean),
       () => 'not all replicas are in sync',
       120_000,
     )
