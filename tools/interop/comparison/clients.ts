@@ -43,6 +43,18 @@ export interface Experience {
   readonly committing: number
 }
 
+/** Whether every machine coordinates one of the groups, and one of the transactional producers. */
+export async function usesAllCoordinators({ bootstrapServers }: ThreeMachines): Promise<boolean> {
+  await using cluster = new Cluster({ bootstrapServers })
+  const count = async (type: 'group' | 'transaction', prefix: string) => {
+    const found = await Promise.all(
+      [0, 1, 2].map(number => cluster.coordinatorOf(type, `${prefix}-${number}`)),
+    )
+    return new Set(found.map(({ id }) => id)).size
+  }
+  return (await count('group', 'billing')) === 3 && (await count('transaction', 'transactions')) === 3
+}
+
 export class Clients implements AsyncDisposable {
   readonly #cluster: ThreeMachines
   readonly #workers: readonly Worker[]
@@ -84,34 +96,24 @@ export class Clients implements AsyncDisposable {
     return kafkaClients.filter(name => !successes.some(({ client }) => client === name))
   }
 
+  #withLastReport(name: string): string {
+    return `${name} (${this.#events.findLast(({ client }) => client === name)?.result ?? 'no report'})`
+  }
+
   async untilWorking(): Promise<void> {
     const sinceMs = Date.now() + 1_000
     await until(
       () => this.#idleSince(sinceMs).length === 0,
-      () => `${this.#idleSince(sinceMs)} do not work`,
+      () => `${this.#idleSince(sinceMs).map(name => this.#withLastReport(name))} do not work`,
       180_000,
     )
-  }
-
-  /** Whether every machine coordinates one of the groups, and one of the transactional producers. */
-  async useAllCoordinators(): Promise<boolean> {
-    await using cluster = new Cluster({ bootstrapServers: this.#cluster.bootstrapServers })
-    const count = async (type: 'group' | 'transaction', prefix: string) => {
-      const found = await Promise.all(
-        [0, 1, 2].map(number => cluster.coordinatorOf(type, `${prefix}-${number}`)),
-      )
-      return new Set(found.map(({ id }) => id)).size
-    }
-    return (await count('group', 'billing')) === 3 && (await count('transaction', 'transactions')) === 3
   }
 
   /** Lets the clients recover from a fault that lasted from `fromMs` to `toMs`, and stops them. */
   async finish(fromMs: number, toMs: number): Promise<Experience> {
     const calmMs = Date.now() + aftermathMs
     while (this.#idleSince(calmMs).length > 0 && Date.now() < calmMs + recoveryMs) await sleep(250)
-    const stuck = this.#idleSince(calmMs).map(
-      name => `${name} (${this.#events.findLast(({ client }) => client === name)!.result})`,
-    )
+    const stuck = this.#idleSince(calmMs).map(name => this.#withLastReport(name))
     await Promise.all(this.#workers.map(worker => worker.stop()))
     const events = this.#events.filter(({ endedMs }) => endedMs >= fromMs)
     const matching = (name: RegExp, wanted: string, among: readonly ClientEvent[] = events) =>

@@ -9,7 +9,7 @@ import { loadavg } from 'node:os'
 import { after, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { until } from '../../../../packages/test-support/src/until.ts'
-import { Clients, type Experience } from '../../comparison/clients.ts'
+import { Clients, type Experience, usesAllCoordinators } from '../../comparison/clients.ts'
 import { faults, type Machines } from '../../comparison/faults.ts'
 import { without } from '../../peers.ts'
 import { becomeOperator, NamespaceSite } from '../../site/site.ts'
@@ -87,13 +87,13 @@ async function measure(
   const first = await cluster.gatherLeaders()
   const [second, third] = cluster.machines.filter(machine => machine !== first)
   const machines: Machines = [first, second!, third!]
-  await cluster.spreadLeaders()
-  await using clients = new Clients(cluster)
-  await clients.untilWorking()
+  // The coordinators must be in place first, because librdkafka can hang if one changes during a transaction.
   await until(async () => {
     await cluster.spreadLeaders()
-    return clients.useAllCoordinators()
+    return usesAllCoordinators(cluster)
   })
+  await using clients = new Clients(cluster)
+  await clients.untilWorking()
 
   const ends = await Promise.all(begin(machines))
   const fromMs = Date.now()
