@@ -8,15 +8,15 @@ const hourMs = 3_600_000
 const windows = { tumbling: tumbling('1h'), sliding: sliding('1h'), session: session('1h') }
 
 async function counting(window: (typeof windows)[keyof typeof windows], ageMs: number) {
-  const stage = await setUp((application, report) =>
-    application
-      .stream(words)
-      .groupByKey()
-      .window(window)
+  const stage = await setUp((application, report) => {
+    const grouped = application.stream(words).groupByKey()
+    // Sessions have an overload of their own.
+    const windowed = window.type === 'session' ? grouped.window(window) : grouped.window(window)
+    windowed
       .count('counts')
       .toStream()
-      .peek(count => report(`${count}`)),
-  )
+      .peek(count => report(`${count}`))
+  })
   const timestampMs = stage.admin.clock.wallMs() - ageMs
   async function count(): Promise<void> {
     await stage.send({ topic: words.name, key: 'jam', value: '', timestampMs })
