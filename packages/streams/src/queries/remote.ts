@@ -1,7 +1,7 @@
 import { type Cluster, readTopics } from '@vivarium/kafka-client'
 import type { Table } from '../dsl/table.ts'
 import type { Staleness } from '../runtime/state-reader.ts'
-import { idOfChangelogKey } from '../state/changelog.ts'
+import { idOfChangelogKey, isUnusedChangelogKey } from '../state/changelog.ts'
 import { decodeId, encodeId, type Id } from '../state/ids.ts'
 import { idMaker } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
@@ -144,7 +144,7 @@ export class Queries {
     const options = { isReadCommitted: true, ...(signal && { signal }) }
     for await (const records of readTopics(this.#cluster, [{ topic: spec.changelog }], options))
       for (const { key, value, timestampMs } of records) {
-        if (key === null) continue
+        if (key === null || (value === null && isUnusedChangelogKey(spec, key))) continue
         yield decodeEntry<K, V | null>(spec, {
           ...splitId(spec, idOfChangelogKey(spec, key)),
           value,

@@ -21,12 +21,19 @@ export function changelogKey({ kind }: StoreSpec, id: Id): Buffer {
   }
 }
 
+const unusedKey = { start: '\0retention', end: timeId(0).repeat(2) }
+
 /**
  * Returns a key that no entry has, and that every store with windows reads as one of 1970. Keys with different
  * numbers differ, so that compaction does not replace one by another.
  */
 export function unusedChangelogKey(number: number): Buffer {
-  return bytesOf(`\0retention${timeId(number)}${timeId(0)}${timeId(0)}`)
+  return bytesOf(unusedKey.start + timeId(number) + unusedKey.end)
+}
+
+export function isUnusedChangelogKey({ kind }: StoreSpec, key: Buffer): boolean {
+  const id = idOf(key)
+  return kind !== 'key-value' && id.startsWith(unusedKey.start) && id.endsWith(unusedKey.end)
 }
 
 /** The id of the entry that a changelog record describes. */

@@ -1,8 +1,9 @@
 // Brokers delete the changelog of a window by the timestamps of its records, which are old on a backlog.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { session, sliding, tumbling } from '../../src/index.ts'
-import { changelog, first, second, setUp, words } from './stage.ts'
+import { json, session, sliding, tumbling, within } from '../../src/index.ts'
+import { Queries } from '../../src/queries/remote.ts'
+import { changelog, first, others, second, setUp, words } from './stage.ts'
 
 const hourMs = 3_600_000
 const windows = { tumbling: tumbling('1h'), sliding: sliding('1h'), session: session('1h') }
@@ -58,3 +59,44 @@ for (const guarantee of ['at-least-once', 'exactly-once'] as const) {
     assert.equal((await recordsOf(changelog)).length, 1)
   })
 }
+
+test('a join of an old backlog finds the records that another machine has stored', async () => {
+  const { world, run, send, results, admin } = await setUp((application, report) =>
+    application
+      .stream(words)
+      .join('pairs', application.stream(others), within('1h'), (left, right) => left + right)
+      .peek(report),
+  )
+  const record = { key: 'jam', timestampMs: admin.clock.wallMs() - 72 * hourMs }
+  const instance = await run(first)
+  await send({ ...record, topic: words.name, value: 'left' })
+  await world.pass(5_000)
+  await instance.stop()
+  await world.pass(40_000)
+  await run(second)
+  await send({ ...record, topic: others.name, value: 'right' })
+  await world.pass(5_000)
+  assert.deepEqual(results, ['leftright'])
+})
+
+test('the changes of a table on an old backlog are those of its windows, and no others', async () => {
+  let follow = async () => {}
+  const keys: unknown[] = []
+  const { world, run, send, admin } = await setUp(application => {
+    const table = application
+      .stream(words)
+      .groupBy((_, word) => ({ word }), json<{ word: string }>())
+      .window(windows.tumbling)
+      .count('counts')
+    follow = async () => {
+      const queries = new Queries(admin, application.topology, () => assert.fail('no instance is asked'))
+      for await (const { key } of queries.table(table).changes()) keys.push(key.key)
+    }
+  })
+  await run(first)
+  follow().catch((error: Error) => keys.push(error))
+  await world.pass(3_000)
+  await send({ topic: words.name, key: 'jam', value: '', timestampMs: admin.clock.wallMs() - 72 * hourMs })
+  await world.pass(5_000)
+  assert.deepEqual(keys, [{ word: 'jam' }])
+})
