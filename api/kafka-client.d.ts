@@ -1,14 +1,8 @@
 import * as $_bufbuild_protobuf from '@bufbuild/protobuf';
-import * as $avsc from 'avsc';
-import * as $bytes from './bytes.js';
 import * as $kafka_protocol from './kafka-protocol.js';
 import * as $node_net from 'node:net';
 import * as $node_tls from 'node:tls';
 import * as $platform from './platform.js';
-export interface AbortedTransaction {
-    producerId: number;
-    firstOffset: number;
-}
 export interface Acl {
     resourceType: Word<'resourceType'>;
     resourceName: string;
@@ -106,6 +100,53 @@ export declare class Admin {
     }): Promise<ProducerInfo[]>;
     abortTransaction(partition: $kafka_protocol.TopicPartition, producer: Pick<ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>): Promise<void>;
 }
+export interface AlertFacts {
+    plainSummary?: string | undefined;
+    cause?: string | undefined;
+    probeError?: 'refused' | 'reset' | 'timeout' | 'unknown-host' | 'expired-certificate' | 'unregistered' | undefined;
+    topics?: string[] | undefined;
+    record?: {
+        topic: string;
+        partition: number;
+        offset: number;
+    } | undefined;
+    quote?: string | undefined;
+}
+export interface AlertRecord {
+    id: string;
+    fingerprint: string;
+    rule: string;
+    state: AlertState;
+    severity: Severity;
+    labels: Record<string, string>;
+    annotations: {
+        summary: string;
+        advice: string;
+        runbook: string;
+        detail?: string | undefined;
+        client?: string | undefined;
+        path?: string | undefined;
+        change?: string | undefined;
+        undo?: string | undefined;
+        consequences?: string | undefined;
+        impact?: string | undefined;
+        cause?: string | undefined;
+        link?: string | undefined;
+    };
+    facts?: AlertFacts | undefined;
+    topics?: readonly string[] | undefined;
+    isReminder?: boolean | undefined;
+    isUpdate?: boolean | undefined;
+    incident?: string | undefined;
+    incidentRule?: string | undefined;
+    value: number | null;
+    peak?: number | undefined;
+    ts: number;
+    startsAt: number;
+    firedAt: number | null;
+    endsAt: number | null;
+}
+export type AlertState = 'pending' | 'firing' | 'resolved' | 'inactive';
 export interface Assignment {
     partitions: readonly $kafka_protocol.TopicPartition[];
     userData: Buffer | null;
@@ -121,6 +162,21 @@ export interface Attempt {
     readonly failures: number;
 }
 export type Attributes = Record<string, string | number | boolean | undefined>;
+export interface AuditRecord {
+    ts: number;
+    server: string;
+    cluster: string;
+    user: string;
+    operation: string;
+    result: string;
+    session?: string;
+    ip?: string;
+    znode?: string;
+    znodeType?: string;
+    acl?: string;
+    source: LogRecord['source'];
+}
+export type AvroSchema = string | object;
 export type AvroValue<S, Namespace extends string = ''> = string extends S ? unknown : S extends keyof Primitives ? Primitives[S] : S extends readonly unknown[] ? UnionValue<S, Namespace> : S extends {
     type: 'array';
     items: infer Item;
@@ -184,12 +240,34 @@ export declare class BrokerConnection {
 export interface BrokerInfo extends Address {
     rack: string | null;
 }
+export interface BrokerSample {
+    id: number;
+    isUp: boolean;
+    leads: number;
+    holds: number;
+    disk: {
+        totalBytes: number;
+        freeBytes: number;
+    } | null;
+    produceMs: number | null;
+}
 export declare class BufferFullError extends KafkaError {
     name: string;
     constructor(message: string);
 }
 export interface Candidate extends Holding {
     topics: readonly string[];
+}
+export interface ClientRecord {
+    ts: number;
+    cluster: string;
+    client: string;
+    connections: number;
+    requestsPerSecond: number;
+    bytesPerSecond: number | null;
+    errorsPerSecond: number | null;
+    watches: number | null;
+    ephemerals: number | null;
 }
 export interface ClientWarning {
     clientId: string;
@@ -222,17 +300,11 @@ export declare class Cluster implements AsyncDisposable {
     topics(names: readonly string[] | null): Promise<TopicInfo[]>;
     known(name: string): TopicInfo | undefined;
     isCurrent(name: string): boolean;
-    /** @deprecated */
-    forget(names: readonly string[]): void;
     leaderOf(topic: string, partition: number): number | null;
     leaderEpochOf(topic: string, partition: number): number;
     any<Q extends $kafka_protocol.Fields, R extends $kafka_protocol.Fields>(api: $kafka_protocol.Api<Q, R>, body: $kafka_protocol.Encodable<$kafka_protocol.Infer<Q>>, { retryForMs }?: {
         retryForMs?: number;
     }): Promise<$kafka_protocol.Infer<R>>;
-    /** @deprecated */
-    warn(error: Error): void;
-    /** @deprecated */
-    suspect(id: number): void;
     broker<Q extends $kafka_protocol.Fields, R extends $kafka_protocol.Fields>(id: number, api: $kafka_protocol.Api<Q, R>, body: $kafka_protocol.Encodable<$kafka_protocol.Infer<Q>>, options?: RequestOptions): Promise<$kafka_protocol.Infer<R>>;
     connection(id: number, lane?: Lane): Promise<BrokerConnection>;
     controller<Q extends $kafka_protocol.Fields, R extends $kafka_protocol.Fields>(api: $kafka_protocol.Api<Q, R>, body: $kafka_protocol.Encodable<$kafka_protocol.Infer<Q>>, codesOf: (answer: $kafka_protocol.Infer<R>) => readonly number[]): Promise<$kafka_protocol.Infer<R>>;
@@ -356,6 +428,13 @@ export type ConsumerEvent = {
     nextOffset: number;
     endOffset: number;
 };
+export interface ConsumerLagRecord {
+    ts: number;
+    cluster: string;
+    group: string;
+    members: number;
+    lag: number;
+}
 export type Content = string | Uint8Array | null;
 export interface CreateOptions {
     mustBeNew?: boolean;
@@ -387,7 +466,6 @@ export interface DeadLetter extends GroupEvent, $kafka_protocol.TopicPartition {
     deadLetterTopic: string;
     error: Error;
 }
-export type Decompressed = ReadonlyMap<number, Buffer | $bytes.MalformedBytesError>;
 export interface DelegationToken {
     tokenId: string;
     hmac: Buffer;
@@ -427,12 +505,6 @@ export interface FetchRequest {
     readonly headers: Readonly<Record<string, string>>;
     readonly body?: string;
     readonly ca?: string | undefined;
-}
-export interface Fetched extends $kafka_protocol.TopicPartition {
-    records: RecordCursor;
-    endOffset: number;
-    epochs?: LeaderEpochs;
-    isRewind?: boolean;
 }
 export type FieldValue<F, Namespace extends string> = F extends {
     type: infer Type;
@@ -494,16 +566,6 @@ export interface GroupInfo extends ListedGroup {
     protocol: string;
     members: GroupMemberInfo[];
 }
-export declare class GroupMember {
-    constructor(cluster: Cluster, role: GroupRole, options: GroupMemberOptions & {
-        memberId?: string;
-    });
-    get membership(): Membership | null;
-    get memberId(): string;
-    run(): Promise<void>;
-    rejoin(): void;
-    close(): Promise<void>;
-}
 export interface GroupMemberInfo {
     memberId: string;
     instanceId: string | null;
@@ -519,14 +581,6 @@ export interface GroupMemberOptions {
     rebalanceTimeoutMs?: number;
     heartbeatMs?: number;
     groupInstanceId?: string | null;
-}
-export interface GroupRole {
-    readonly assignorName: string;
-    subscription(): Subscription | Promise<Subscription>;
-    assign(members: ReadonlyMap<string, Subscription>): Map<string, Assignment> | Promise<Map<string, Assignment>>;
-    assigned(assignment: Assignment, membership: Membership): void | Promise<void>;
-    revoked(): void | Promise<void>;
-    lost(): void | Promise<void>;
 }
 export type GroupType = 'classic' | 'consumer' | 'share';
 export interface GssapiSasl extends $platform.KerberosOptions {
@@ -564,8 +618,6 @@ export interface JobAttempt {
 export interface JobOptions {
     concurrency?: number;
     retryBackoffMs?: number;
-    /** @deprecated */
-    retryPauseMs?: number;
     deadLetters?: string;
 }
 export declare class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
@@ -614,23 +666,23 @@ export declare class KafkaError extends Error {
         cause?: unknown;
     });
 }
-export type Kind = keyof typeof words;
-export interface KnownEnd {
-    readonly offset: number;
-    readonly atMs: number;
+export interface KafkaMetricsRecord {
+    ts: number;
+    cluster: string;
+    brokers: BrokerSample[];
+    topics: number;
+    partitions: number;
+    written: number;
+    offline: Trouble;
+    underReplicated: Trouble;
+    underMinIsr: Trouble;
 }
+export type Kind = keyof typeof words;
 export type Labels = Record<string, string | number>;
 export interface LagReport extends GroupEvent {
     partitions: readonly PartitionLag[];
 }
 export type Lane = 'control' | 'admin' | 'fetch' | 'produce' | `${'fetch' | 'join' | 'jobs'} ${string}`;
-export declare class LeaderEpochs {
-    static endingAt(offset: number, epoch: number): LeaderEpochs;
-    learn(batches: Buffer): void;
-    epochBefore(offset: number): number;
-    endOf(epoch: number): number;
-    before(offset: number): LeaderEpochs;
-}
 export interface ListedGroup {
     groupId: string;
     type: GroupType;
@@ -651,6 +703,28 @@ export interface LogDirectory {
     freeBytes: number | null;
     replicas: StoredReplica[];
 }
+export interface LogRecord {
+    ts: number;
+    server: string;
+    myid: number | null;
+    cluster: string;
+    level: string;
+    thread: string;
+    class: string;
+    line: number;
+    message: string;
+    stack?: string;
+    template: string;
+    params: string[];
+    source: {
+        kind: 'file';
+        file: string;
+        offset: number;
+        line?: number;
+    };
+    truncated?: true;
+    guessed?: true;
+}
 export interface Logger {
     warn(message: string): void;
     info?(message: string): void;
@@ -668,6 +742,21 @@ export type MetricClass<Metric> = new (config: {
     labelNames: string[];
     registers: never[];
 }) => Metric;
+export interface MetricsRecord {
+    ts: number;
+    server: string;
+    cluster: string;
+    role: ServerRole;
+    values: Record<string, number>;
+    disk?: {
+        totalBytes: number;
+        freeBytes: number;
+    };
+    version?: string;
+    settings?: ServerSettings;
+    scrapeMs: number;
+    error?: string;
+}
 export type NamespaceOf<S, Outer extends string> = S extends {
     name: `${infer First}.${infer Rest}`;
 } ? Qualifier<First, Rest> : S extends {
@@ -756,19 +845,6 @@ export interface PartitionOffset extends $kafka_protocol.TopicPartition {
     offset: number;
     metadata?: string;
 }
-export declare class PartitionReader {
-    constructor(cluster: Cluster, options?: ReaderOptions);
-    add({ topic, partition }: $kafka_protocol.TopicPartition, offset: number, epochs?: LeaderEpochs): void;
-    remove({ topic, partition }: $kafka_protocol.TopicPartition): void;
-    pause({ topic, partition }: $kafka_protocol.TopicPartition, isPaused?: boolean): void;
-    knownEndOf({ topic, partition }: $kafka_protocol.TopicPartition): KnownEnd | null;
-    poll(timeoutMs: number): Promise<Fetched[]>;
-    wait(timeoutMs: number): Promise<void>;
-    take(): Fetched[];
-    readCommitted(): void;
-    wake(): void;
-    close(): void;
-}
 export interface PartitionReassignment extends $kafka_protocol.TopicPartition {
     replicas: readonly number[] | null;
 }
@@ -802,8 +878,6 @@ export interface ProcessingOptions {
     concurrency?: number;
     retries?: number;
     retryBackoffMs?: number;
-    /** @deprecated */
-    retryPauseMs?: number;
     deadLetters?: string;
     circuitBreaker?: boolean | {
         healthCheck?: () => unknown;
@@ -872,6 +946,14 @@ export interface Quota {
 export type QuotaEntity = {
     readonly [type in 'user' | 'client-id' | 'ip']?: string | null;
 };
+export interface RaisedAlert {
+    name: string;
+    labels?: Readonly<Record<string, string>> | undefined;
+    severity: Severity;
+    summary: string;
+    expiresInSeconds?: number | undefined;
+    isResolved?: boolean | undefined;
+}
 export type ReadFormat<T> = Pick<Format<T>, 'name' | 'deserialize' | 'prepareDeserialize'>;
 export interface ReadFrom {
     topic: string;
@@ -889,17 +971,6 @@ export interface ReadableTopic<K, V> {
     readonly value: ReadFormat<V>;
     readonly startAt?: 'earliest' | 'latest' | undefined;
 }
-export interface ReaderOptions {
-    isReadCommitted?: boolean;
-    maxWaitMs?: number | undefined;
-    minBytes?: number | undefined;
-    maxBytes?: number | undefined;
-    maxPartitionBytes?: number | undefined;
-    outOfRange?: 'earliest' | 'latest' | ((topic: string) => 'earliest' | 'latest') | undefined;
-    rackId?: string | undefined;
-    awaitsPartitions?: boolean;
-    onEvent?: ((event: ConsumerEvent) => void) | undefined;
-}
 export interface Rebalance extends GroupEvent {
     type: 'assigned' | 'revoked' | 'lost';
     partitions: readonly $kafka_protocol.TopicPartition[];
@@ -911,24 +982,6 @@ export interface ReceivedRecord<K = Buffer, V = Buffer> extends $kafka_protocol.
     key: K | null;
     value: V | null;
     headers: readonly Header[];
-}
-export declare class RecordCursor {
-    buffer: Buffer;
-    offset: number;
-    timestampMs: number;
-    keyStart: number;
-    keyEnd: number;
-    valueStart: number;
-    valueEnd: number;
-    readonly nextOffset: number;
-    constructor(bytes: Buffer, from: number, aborted?: readonly AbortedTransaction[], decompressed?: Decompressed);
-    get nextBatchOffset(): number;
-    next(): boolean;
-    get end(): number;
-    get timestampType(): TimestampType;
-    get key(): Buffer | null;
-    get value(): Buffer | null;
-    get headers(): readonly Header[];
 }
 export type RecordInput<R> = Omit<R, 'headers'> & {
     headers?: readonly OutgoingHeader[] | Readonly<Record<string, Content>>;
@@ -969,10 +1022,6 @@ export declare class RegistryClient {
 export interface RegistryOptions {
     readonly headers?: Readonly<Record<string, string>>;
     readonly ca?: string | undefined;
-}
-export interface RemoteOffsets extends $kafka_protocol.TopicPartition {
-    localStart: number;
-    remoteEnd: number | null;
 }
 export type Replicas = readonly (readonly number[])[];
 export interface RequestOptions {
@@ -1059,6 +1108,15 @@ export declare class ServerError extends KafkaError {
     readonly detail: string | null;
     constructor(code: number, what: string, detail?: string | null);
 }
+export type ServerRole = 'leader' | 'follower' | 'observer' | 'standalone' | 'read-only' | 'looking' | 'down';
+export interface ServerSettings {
+    tickTime: number;
+    voters: number[];
+    dataLogDir?: string | undefined;
+    observers?: number[] | undefined;
+    maxClientCnxns?: number | undefined;
+}
+export type Severity = 'info' | 'warning' | 'critical';
 export interface ShareGroupInfo {
     groupId: string;
     state: string;
@@ -1135,15 +1193,6 @@ export interface TopicOptions<K, V> {
     timeOf?: TimeOf<K, V>;
     startAt?: 'earliest' | 'latest';
 }
-export declare class TopicWatch {
-    constructor(cluster: Cluster, wanted: readonly (string | RegExp)[], 
-    onChange: (mustAssign: boolean) => void);
-    names(): Promise<string[]>;
-    counts(): Promise<ReadonlyMap<string, number>>;
-    firstCount(topic: string): number;
-    assigned(counts: ReadonlyMap<string, number>): void;
-    close(): void;
-}
 export type Transaction = Pick<TransactionalProducer, 'send' | 'produce' | 'sendOffsets'>;
 export interface TransactionInfo extends ListedTransaction {
     producerEpoch: number;
@@ -1173,6 +1222,10 @@ export declare class TransactionalProducer extends Producer {
     abort(): Promise<void>;
     close(options?: CloseOptions): Promise<void>;
 }
+export interface Trouble {
+    count: number;
+    names: string[];
+}
 export type TypeName<S> = S extends {
     type: infer Name;
 } ? Name : S;
@@ -1201,16 +1254,8 @@ export interface WriteFormat<T> {
     readonly prepareSerialize?: () => Promise<void> | undefined;
     readonly placedBy?: (key: T) => Uint8Array;
 }
-export declare function abortTransaction(cluster: Cluster, { topic, partition }: $kafka_protocol.TopicPartition, producer: Pick<ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>): Promise<void>;
-export declare function addPartitions(cluster: Cluster, topic: string, count: number, { replicas, validateOnly }?: {
-    replicas?: Replicas | null | undefined;
-    validateOnly?: boolean | undefined;
-}): Promise<void>;
-export declare function alterConfigs(cluster: Cluster, owner: ConfigResource, changes: Readonly<Record<string, string | null>>, { awaitsBrokers, validateOnly }?: {
-    awaitsBrokers?: boolean | undefined;
-    validateOnly?: boolean | undefined;
-}): Promise<void>;
-export declare function alterQuotas(cluster: Cluster, entity: QuotaEntity, limits: Readonly<Record<string, number | null>>): Promise<void>;
+export declare const alerts: Topic<string, AlertRecord>;
+export declare const alertsHistory: Topic<string, AlertRecord>;
 export declare function announceRegistry(url: string, answer: LocalAnswer): () => void;
 export declare const assignors: {
     readonly range: Assignor;
@@ -1222,17 +1267,9 @@ export declare const assignors: {
         readonly name: 'RoundRobinAssigner';
     };
 };
-export declare function avro<T = never, const S extends $avsc.Schema | undefined = $avsc.Schema | undefined>(registry: SchemaRegistry, subject: string, schema?: S): Format<[T] extends [never] ? AvroValue<S> : T>;
+export declare function avro<T = never, const S extends AvroSchema | undefined = AvroSchema | undefined>(registry: SchemaRegistry, subject: string, schema?: S): Format<[T] extends [never] ? AvroValue<S> : T>;
 export declare const bytes: Format<Uint8Array>;
-export declare function commitOffsets(cluster: Cluster, offsets: readonly PartitionOffset[], member: Membership | {
-    groupId: string;
-}, { skipsDeleted }?: {
-    skipsDeleted?: boolean | undefined;
-}): Promise<void>;
-export declare function committedOffsets(cluster: Cluster, groupId: string, partitions: readonly $kafka_protocol.TopicPartition[] | null, { awaitsTransactions, includeResets }?: {
-    awaitsTransactions?: boolean | undefined;
-    includeResets?: boolean | undefined;
-}): Promise<PartitionOffset[]>;
+export declare const consumerLag: Topic<string, ConsumerLagRecord | null>;
 export declare const consumerProtocol: {
     readonly encodeSubscription: ({ topics, userData }: Subscription, version?: number) => Buffer;
     readonly encodeAssignment: (assignment: Assignment, version?: number) => Buffer;
@@ -1243,39 +1280,7 @@ export declare const consumerProtocol: {
         version: number;
     };
 };
-export declare function createAcls(cluster: Cluster, acls: readonly Acl[]): Promise<void>;
-export declare function createDelegationToken(cluster: Cluster, { owner, renewers, maxLifetimeMs }?: {
-    maxLifetimeMs?: number | undefined;
-    owner?: string | null | undefined;
-    renewers?: readonly string[] | undefined;
-}): Promise<DelegationToken>;
-export declare function createTopics(cluster: Cluster, topics: readonly NewTopicInput[], { mustBeNew, awaitsLeaders, validateOnly }?: CreateOptions): Promise<void>;
-export declare function decodeAssignment(bytes: Buffer): Assignment;
-export declare function decodeSubscription(bytes: Buffer): Subscription;
-export declare function deleteAcls(cluster: Cluster, filter: AclFilter): Promise<Acl[]>;
-export declare function deleteGroup(cluster: Cluster, groupId: string): Promise<void>;
-export declare function deleteOffsets(cluster: Cluster, groupId: string, partitions: readonly $kafka_protocol.TopicPartition[]): Promise<void>;
-export declare function deletePassword(cluster: Cluster, name: string, mechanism: $kafka_protocol.ScramMechanism): Promise<void>;
-export declare function deleteRecordsBefore(cluster: Cluster, offsets: readonly PartitionOffset[]): Promise<PartitionOffset[]>;
-export declare function deleteShareGroupOffsets(cluster: Cluster, groupId: string, topics: readonly string[]): Promise<void>;
-export declare function deleteTopics(cluster: Cluster, names: readonly string[]): Promise<void>;
-export declare function describeConfigs(cluster: Cluster, owner: ConfigResource, names?: readonly string[] | null): Promise<ConfigEntry[]>;
-export declare function describeFeatures(cluster: Cluster): Promise<Feature[]>;
-export declare function describeGroup(cluster: Cluster, groupId: string): Promise<GroupInfo>;
-export declare function describeProducers(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[], { broker }?: {
-    broker?: number | null | undefined;
-}): Promise<ProducerInfo[]>;
-export declare function describeShareGroup(cluster: Cluster, groupId: string): Promise<ShareGroupInfo>;
-export declare function describeTopicConfigs(cluster: Cluster, topics: readonly string[], names?: readonly string[] | null): Promise<Map<string, ConfigEntry[]>>;
-export declare function describeTransaction(cluster: Cluster, transactionalId: string): Promise<TransactionInfo>;
-export declare function electLeaders(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[] | null, { isUnclean }?: {
-    isUnclean?: boolean | undefined;
-}): Promise<Election[]>;
-export declare function electPreferredLeaders(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[]): Promise<void>;
-export declare function expireDelegationToken(cluster: Cluster, hmac: Buffer, periodMs?: number): Promise<number>;
-export declare function findGroups(cluster: Cluster, { states, types, mayBePartial }?: GroupFilter): Promise<ListedGroup[]>;
 export declare const float64: Format<number>;
-export declare function groupProgress(cluster: Cluster, groupId: string): Promise<PartitionOffset[]>;
 export declare const hashPartitioners: {
     readonly murmur2: typeof partitionOf;
     readonly consistent_random: (key: Uint8Array, count: number) => number | null;
@@ -1286,45 +1291,16 @@ export declare const int32: Format<number>;
 export declare const int64: Format<number>;
 export declare function json<T>(schema?: Schema<T>): Format<T>;
 export declare function jsonSchema<T = never, const S extends object = object>(registry: SchemaRegistry, subject: string, schema: S): Format<[T] extends [never] ? JsonSchemaValue<S> : T>;
-export declare function listAcls(cluster: Cluster, filter?: AclFilter): Promise<Acl[]>;
-export declare function listConfiguredGroups(cluster: Cluster): Promise<string[]>;
-export declare function listDelegationTokens(cluster: Cluster, owners?: readonly string[] | null): Promise<DelegationToken[]>;
-export declare function listGroups(cluster: Cluster): Promise<string[]>;
-export declare function listOffsets(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[], at: OffsetSpec, { isReadCommitted }?: {
-    isReadCommitted?: boolean | undefined;
-}): Promise<PartitionOffset[]>;
-export declare function listQuotas(cluster: Cluster, entity?: QuotaEntity): Promise<Quota[]>;
-export declare function listReassignments(cluster: Cluster): Promise<OngoingReassignment[]>;
-export declare function listShareGroups(cluster: Cluster): Promise<string[]>;
-export declare function listTransactions(cluster: Cluster, filter?: {
-    states?: readonly string[];
-    producerIds?: readonly number[];
-    olderThanMs?: number;
-    mayBePartial?: boolean;
-}): Promise<ListedTransaction[]>;
-export declare function listUsers(cluster: Cluster, names?: readonly string[] | null): Promise<ScramUser[]>;
-export declare function logDirectories(cluster: Cluster, broker: number, partitions?: readonly $kafka_protocol.TopicPartition[] | null, { timeoutMs }?: {
-    timeoutMs?: number | undefined;
-}): Promise<LogDirectory[]>;
-export declare function moveToDirectory(cluster: Cluster, broker: number, path: string, partitions: readonly $kafka_protocol.TopicPartition[]): Promise<void>;
-export declare function offsetsOf(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[], at: 'earliest' | 'latest' | 'written' | number, isReadCommitted?: boolean): Promise<PartitionOffset[]>;
+export declare const kafkaLogs: Topic<string, LogRecord>;
+export declare const kafkaMetrics: Topic<string, KafkaMetricsRecord>;
 export declare function partitionOf(key: Uint8Array, partitionCount: number): number;
 export declare function protobuf<D extends $_bufbuild_protobuf.DescMessage>(registry: SchemaRegistry, subject: string, message: D): Format<$_bufbuild_protobuf.MessageShape<D>>;
+export declare const raisedAlerts: Topic<string, RaisedAlert>;
 export declare function readTopics<K = Buffer, V = Buffer>(cluster: Cluster, from: readonly ReadFrom[] | readonly (Omit<ReadFrom, 'topic'> & {
     topic: ReadableTopic<K, V>;
 })[], options?: ReadOptions): AsyncGenerator<ReceivedRecord<NoInfer<K>, NoInfer<V>>[]>;
-export declare function reassignPartitions(cluster: Cluster, changes: readonly PartitionReassignment[]): Promise<void>;
-export declare function remoteOffsets(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[]): Promise<RemoteOffsets[]>;
-export declare function removeMembers(cluster: Cluster, groupId: string, members: readonly Pick<GroupMemberInfo, 'memberId' | 'instanceId'>[]): Promise<void>;
-export declare function renewDelegationToken(cluster: Cluster, hmac: Buffer, periodMs?: number): Promise<number>;
-export declare function resetShareGroup(cluster: Cluster, groupId: string, offsets: readonly PartitionOffset[]): Promise<void>;
 export declare function schemaRegistry(url: string, options?: RegistryOptions): SchemaRegistry;
 export declare function schemasInMemory(): SchemaRegistry;
-export declare function setPassword(cluster: Cluster, name: string, password: string, { mechanism, iterations }?: {
-    iterations?: number | undefined;
-    mechanism?: "SCRAM-SHA-256" | "SCRAM-SHA-512" | undefined;
-}): Promise<void>;
-export declare function shareGroupProgress(cluster: Cluster, groupId: string): Promise<ShareGroupProgress[]>;
 export declare const sources: readonly ['UNKNOWN', 'DYNAMIC_TOPIC_CONFIG', 'DYNAMIC_BROKER_CONFIG', 'DYNAMIC_DEFAULT_BROKER_CONFIG', 'STATIC_BROKER_CONFIG', 'DEFAULT_CONFIG', 'DYNAMIC_BROKER_LOGGER_CONFIG', 'DYNAMIC_CLIENT_METRICS_CONFIG', 'DYNAMIC_GROUP_CONFIG'];
 export declare const specialTimes: {
     readonly latest: -1;
@@ -1346,9 +1322,6 @@ export declare const types: {
     readonly 'broker-logger': 8;
     readonly group: 32;
 };
-export declare function updateFeature(cluster: Cluster, name: string, level: number, { isDowngrade }?: {
-    isDowngrade?: boolean | undefined;
-}): Promise<void>;
 export declare const words: {
     readonly resourceType: {
         readonly ANY: 1;
@@ -1387,3 +1360,7 @@ export declare const words: {
         readonly ALLOW: 3;
     };
 };
+export declare const zookeeperAudit: Topic<string, AuditRecord>;
+export declare const zookeeperClients: Topic<string, ClientRecord>;
+export declare const zookeeperLogs: Topic<string, LogRecord>;
+export declare const zookeeperMetrics: Topic<string, MetricsRecord>;

@@ -72,10 +72,6 @@ export interface CallLimits {
     readonly retryBackoffMs: number;
     readonly timeoutMs: number;
     readonly breaker: $kafka_client.BreakerLimits | null;
-    /** @deprecated */
-    readonly atOnce: number;
-    /** @deprecated */
-    readonly tries: number;
 }
 export interface CallOptions {
     concurrency?: number;
@@ -86,10 +82,6 @@ export interface CallOptions {
         maxPause?: $kafka_client.Duration;
         isOutage?: (error: unknown) => boolean;
     };
-    /** @deprecated */
-    atOnce?: number;
-    /** @deprecated */
-    tries?: number;
 }
 export interface CalledRecord extends RecordInfo {
     readonly signal: AbortSignal;
@@ -136,6 +128,7 @@ export interface Contents {
     readonly statistic?: StatisticName | undefined;
     readonly knowsMatches?: boolean;
     readonly isOnlyAtStart?: boolean;
+    readonly isTopicTable?: boolean;
 }
 export interface DescribedStep {
     readonly name: string;
@@ -312,7 +305,7 @@ export interface Pending {
 export type PlainKey<K> = K extends Windowed<infer P> ? P : K;
 export declare class Probe {
     asked: number;
-    constructor(answer: () => number | null);
+    constructor(answer: () => number);
     get answered(): number;
     ask(wallClockMs: number): number;
 }
@@ -387,6 +380,7 @@ export interface RemoteTable<K, V> {
     changes(signal?: AbortSignal): AsyncIterable<Entry<K, V | null>>;
 }
 export type Results<K, V> = Iterable<readonly [K, V]> | undefined;
+export type Risk = 'different-partitioners' | 'split-keys' | 'expiring-global-tables' | 'rewound-offsets';
 export interface Row {
     readonly value: unknown;
     readonly timestampMs: number;
@@ -452,6 +446,7 @@ export interface StartOptions extends $kafka_client.ClusterOptions {
     instanceId?: string;
     replicationFactor?: number;
     onError?: ErrorAction | ((error: RecordError) => ErrorAction);
+    tolerate?: readonly Risk[];
     queries?: QueryOptions;
     workers?: {
         count: number;
@@ -519,6 +514,7 @@ export interface StoreSpec {
     readonly sizeMs?: number;
     readonly changelog: string;
     readonly isSourceTopic: boolean;
+    readonly source?: StoreSpec;
     readonly timeOf?: AnyTimeOf | undefined;
     readonly convertingKey?: $kafka_client.Format<unknown> | undefined;
     readonly resultOf?: ((stored: unknown) => unknown) | undefined;
@@ -654,8 +650,6 @@ export interface TaskContext {
     readonly readUntilMs: number;
     readonly partition: number;
     readonly isStrict: boolean;
-    /** @deprecated */
-    readonly mostCachedItems?: number;
     store(spec: StoreSpec): StateStore;
     view(node: Node): View;
     send(topic: string, key: Uint8Array | null, value: Uint8Array | null, partitioning?: Partitioning, timestampMs?: number, headers?: readonly $kafka_client.Header[]): void;
@@ -692,6 +686,7 @@ export interface TaskWatermark {
 }
 export type Test<K, V> = (value: V, key: K, record: RecordInfo) => boolean;
 export declare class TestDriver {
+    readonly schemas: $kafka_client.SchemaRegistry;
     constructor(application: App, options?: {
         startMs?: number;
     });
@@ -721,7 +716,8 @@ export declare class Topology {
     readonly globalNodes: readonly Node[];
     constructor(applicationId: string, nodes: readonly Node[], formats?: {
         warn(message: string): void;
-    });
+        written: Set<$kafka_client.WriteFormat<unknown>>;
+    }, notices?: readonly string[]);
     get stores(): readonly StoreSpec[];
     get repartitionTopics(): readonly {
         name: string;
@@ -747,6 +743,7 @@ export interface WindowSpec {
     readonly sizeMs: number;
     readonly advanceMs: number;
     readonly graceMs: number;
+    readonly hasDefaultGrace?: boolean;
     readonly emit: 'update' | 'close';
     readonly idleMs: number | null;
     readonly retentionMs: number;
@@ -769,6 +766,7 @@ export interface Within {
     readonly beforeMs: number;
     readonly afterMs: number;
     readonly graceMs: number;
+    readonly hasDefaultGrace?: boolean;
 }
 export interface Work {
     readonly active: readonly string[];
@@ -780,8 +778,8 @@ export interface Work {
     readonly producers?: readonly string[];
     readonly matches?: readonly (readonly string[])[];
     readonly inputs?: readonly (readonly string[])[];
-    readonly hasWatermarks?: boolean;
-    readonly reporting?: {
+    readonly hasWatermarks?: true;
+    readonly reporting: {
         readonly assignment: number;
         readonly reporters: readonly string[];
     };

@@ -90,8 +90,6 @@ export interface Fault {
     delayMs?: number;
     disconnect?: boolean;
     dropResponse?: boolean;
-    /** @deprecated */
-    loseAnswer?: boolean;
     times?: number;
 }
 export type FaultName = (typeof faultNames)[number];
@@ -168,8 +166,6 @@ export interface NewTopic {
     partitions?: number;
     replicationFactor?: number;
     configs?: Readonly<Record<string, string>>;
-    /** @deprecated */
-    settings?: Readonly<Record<string, string>>;
 }
 export interface ProcessContext {
     readonly bootstrapServers: string[];
@@ -222,6 +218,7 @@ export interface Simulation {
     http(origin: string, handler: HttpHandler, options?: {
         faults?: readonly CallFault[];
     }): void;
+    readonly schemas: $kafka_client.SchemaRegistry;
     createTopic(name: string, options?: NewTopic): Promise<void>;
     produce(topic: string, records: readonly (NewRecord | string | Uint8Array)[]): Promise<void>;
     consume(topic: string, options?: ReadOptions & {
@@ -293,8 +290,6 @@ export declare class TestCluster implements AsyncDisposable {
     znodes(path?: string): Promise<Record<string, string>>;
     untilCaughtUp(group: string, options?: {
         timeoutMs?: number;
-        /** @deprecated */
-        withinMs?: number;
     }): Promise<void>;
     moveLeader(topic: string, partition?: number): Promise<number>;
     moveCoordinator(id: string, kind?: CoordinatedKind): Promise<number>;

@@ -5,6 +5,7 @@ export interface ClientAccess {
     readonly sasl: $zookeeper_protocol.Credentials | null;
     readonly kerberos?: $platform.KerberosOptions;
     readonly tls: (() => Promise<$platform.TlsClient>) | null;
+    readonly acl?: readonly $zookeeper_protocol.Acl[];
 }
 export type ClientTls = TlsOptions | (() => Promise<$platform.TlsClient>) | null;
 export interface ConnectString {
@@ -23,6 +24,10 @@ export interface Deadline {
     signal?: AbortSignal;
 }
 export type Defaults = Record<string, Setting | object>;
+export interface DependentBody {
+    readonly parents: readonly string[];
+    encode(open: OpenParents): Buffer;
+}
 export declare class Held implements AsyncDisposable {
     readonly token: bigint;
     readonly signal: AbortSignal;
@@ -45,6 +50,7 @@ export declare class MultiError extends $zookeeper_protocol.ZooKeeperError {
     constructor(errors: readonly number[], operations: readonly Operation[]);
 }
 export type NodeEvent = 'NodeCreated' | 'NodeDeleted' | 'NodeDataChanged' | 'NodeChildrenChanged';
+export type OpenParents = ReadonlyMap<string, boolean>;
 export type Operation = {
     op: 'create';
     path: string;
@@ -134,8 +140,10 @@ export interface ServiceInstance<Payload = unknown> {
 }
 export declare abstract class SessionClient implements AsyncDisposable {
     protected readonly hasExtensions: boolean;
+    protected readonly acl: readonly $zookeeper_protocol.Acl[] | undefined;
     protected readonly watches: WatchRegistry;
     constructor(options: ZooKeeperOptions);
+    protected get followsParents(): boolean;
     get state(): State;
     get sessionId(): bigint;
     get session(): SessionSecret | null;
@@ -148,7 +156,7 @@ export declare abstract class SessionClient implements AsyncDisposable {
     close(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
     addAuth(scheme: string, auth: string | Buffer): Promise<void>;
-    protected request<T>(op: number, path: string | null, body: Buffer, read: (reader: $bytes.ByteReader) => T, outcome?: (code: number) => T | undefined): Promise<T>;
+    protected request<T>(op: number, path: string | null, body: Buffer, read: (reader: $bytes.ByteReader) => T, outcome?: (code: number) => T | undefined, dependent?: DependentBody): Promise<T>;
     retry<T>(work: () => Promise<T>, forMs?: number): Promise<T>;
     protected reconnect(reason: string): void;
     protected full(path: string): string;
@@ -209,8 +217,6 @@ export declare class ValidatedSetting<T> {
 }
 export interface WaitOptions {
     timeoutMs?: number;
-    /** @deprecated */
-    withinMs?: number;
     signal?: AbortSignal;
     owner?: string;
 }
@@ -245,8 +251,6 @@ export interface Znode {
 export declare class ZooKeeper extends SessionClient {
     static connect(connect: string, options?: Omit<ZooKeeperOptions, 'connect'> & {
         timeoutMs?: number;
-        /** @deprecated */
-        withinMs?: number;
     }): Promise<ZooKeeper>;
     create(path: string, data?: Data, options?: CreateOptions): Promise<{
         path: string;
@@ -315,6 +319,7 @@ export interface ZooKeeperOptions {
     log?: $platform.Log;
     maxRequestBytes?: number | undefined;
     readOnly?: boolean;
+    acl?: readonly $zookeeper_protocol.Acl[] | undefined;
     auth?: readonly {
         scheme: string;
         auth: string | Buffer;

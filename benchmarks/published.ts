@@ -3,6 +3,7 @@
 import * as clients from './suites/clients.ts'
 import * as distance from './suites/distance.ts'
 import * as idle from './suites/idle.ts'
+import * as interfaces from './suites/interfaces/index.ts'
 import * as controller from './suites/large-cluster/takeover.ts'
 import * as logs from './suites/logs.ts'
 import * as nexmark from './suites/nexmark.ts'
@@ -24,6 +25,7 @@ export const published: Readonly<Record<string, Selection>> = {
     only: [
       'produce, 16 KB',
       'produce, 1 MB',
+      'produce, one record',
       'in lz4',
       'produce with TLS, 1 MB',
       'fetch, ',
@@ -51,6 +53,27 @@ export const published: Readonly<Record<string, Selection>> = {
     ],
     rows: /./,
   },
+  Interfaces: {
+    only: [
+      'produce, 10,000',
+      'produce, 1,000,000',
+      'at a distance, 1,000,000',
+      'consume, 10,000',
+      'consume, 1,000,000',
+      'with a filter',
+      'doctor, 1,000',
+      'analyze-logs, 500,000',
+      'ls -R, 50,000',
+      'deleteall, 50,000',
+      'read, 50,000',
+      'add to a counter',
+      'import, 1,000,000',
+      'check Protobuf, 10,000',
+      'read JSON Schema, 200,000',
+      'job queue, 100,000',
+    ],
+    rows: /^produce, |(?<!memory)$/,
+  },
   Logs: {
     only: ['idle agent', 'line to webhook,', 'backlog'],
     rows: /^backlog|^line to webhook,|^idle agent: CPU/,
@@ -63,15 +86,20 @@ export const published: Readonly<Record<string, Selection>> = {
 export const sections: Readonly<Record<string, string>> = {
   ZooKeeper: `Each znode holds 100 bytes. Pipelined workloads use 8 connections, with 64 requests in flight on each connection. To measure
 failover, each round starts a new ensemble, kills its leader with \`kill -9\`, and waits until another server is the leader.`,
-  'Kafka: produce': 'These workloads write to a single broker. The lz4 rows count bytes before compression.',
+  'Kafka: produce': `These workloads write to six partitions of a single broker. The lz4 rows count bytes before compression. "The disk alone" is a loop that
+appends the same batches to six files, and syncs each batch. With large batches, that rate bounds our broker, whereas a turn of one
+second mostly fits into Apache's page cache. So these ratios depend on the disk: with 1 MB batches, one that syncs 1,800 MB/s gave 0.91.`,
   'Kafka: fetch': `The "64 KB" rows read batches of 16 KB over twelve connections. The "one batch" rows have the same limit, but larger batches and only six
 connections, so their rate depends more on the latency of a request.
+
+Without TLS, the ratios depend on the kernel and on TCP's congestion control. On another kernel, the timer with which BBR paces packets took
+a quarter of our broker's CPU time, and the ratio at 1 MB was 0.70 with BBR and 1.22 with Reno, which does not pace.
 
 The "cold history" rows measure reads from disk. Six connections read 1 GB of old records, which the benchmark evicts from the
 page cache every 250 ms. Meanwhile, a consumer group reads 1,000 new records per second from the same broker, and reports their latency,
 both without that reading and beside it.`,
   'Kafka: replication': `All three brokers share one disk. In the fsync rows, each partition has its own producer, which sends 16 KB batches.
-"fsync on" means that the topic has \`flush.messages=1\`.
+These rows set the topic's \`flush.messages\`.
 
 Memory is measured during the last workload of this table. Each Apache broker has a heap limit of 1 GB. Kafka 4 runs fewer workloads before
 that measurement than the other systems do, which may lower its memory use.`,
@@ -88,6 +116,7 @@ controller, and reports a producer's slowest write. Brokers and producers use th
     "The same application runs with Vivarium's stream library and with Kafka Streams 3.9, against a Vivarium broker. The broker and the application each have one core.",
   Nexmark: nexmark.method,
   Clients: clients.method,
+  Interfaces: interfaces.method,
   Logs: logs.method,
   Recovery: recovery.method,
   Idle: idle.method,

@@ -4,6 +4,7 @@ import type { Peer } from './rig/sides.ts'
 import * as clients from './suites/clients.ts'
 import * as distance from './suites/distance.ts'
 import * as idle from './suites/idle.ts'
+import * as interfaces from './suites/interfaces/index.ts'
 import * as kafka from './suites/kafka.ts'
 import * as sizes from './suites/large-cluster/sizes.ts'
 import * as controller from './suites/large-cluster/takeover.ts'
@@ -35,6 +36,7 @@ export const suites: Readonly<Record<string, Suite>> = {
   Streams: { parts: [streams.measure], downloads: { apache: 'kafka-streams' } },
   Nexmark: { parts: [nexmark.measure], downloads: { apache: 'kafka-streams' }, method: nexmark.method },
   Clients: { parts: [clients.measure], method: clients.method },
+  Interfaces: { parts: interfaces.parts, downloads: apache, method: interfaces.method },
   Logs: { parts: [logs.measure], method: logs.method },
   Recovery: { parts: [recovery.measure], method: recovery.method },
   Idle: { parts: [idle.measure], method: idle.method },

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { parse, parseAllDocuments } from 'yaml'
-import { planMonitor } from '../packages/cli/src/container/services.ts'
+import { planMonitor } from '../packages/container/src/services.ts'
 import { parseAlertSettings } from '../packages/monitor/src/alerts/alert-settings.ts'
 
 const read = (path: string) => readFileSync(`deploy/${path}`, 'utf8')
@@ -68,6 +68,11 @@ test('the monitor of a container reads the metrics of every broker', () => {
   assert.deepEqual(monitorConfig({ BROKER_METRICS: variableOf('monitor', 'BROKER_METRICS') }).otherBrokers, {
     metrics: 'http://{host}:8080/metrics',
   })
+})
+
+test('a registry that demands a login passes the health check of Compose', () => {
+  const { services } = parse(read('docker/compose.yaml'), { merge: true })
+  assert.ok(!services.registry.healthcheck.test.includes('--fail'))
 })
 
 test('brokers advertise names that resolve in every namespace', () => {

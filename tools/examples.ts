@@ -25,14 +25,8 @@ export const readmeOutputs: Readonly<Record<string, RegExp>> = {
  * between lines that begin with
  * ```` ```ts ````.
  */
-export function runExamples(
-  project: string,
-  pages: readonly string[],
-  ports: Ports,
-  runtime: string,
-  rename = (code: string) => code,
-): void {
-  const files = writeExamples(project, pages, rename)
+export function runExamples(project: string, pages: readonly string[], ports: Ports, runtime: string): void {
+  const files = writeExamples(project, pages)
   assert.notEqual(files.length, 0)
   for (const name of ['kafkajs', 'vitest']) link(project, name)
   compileStrictly(project, files)
@@ -74,16 +68,12 @@ function link(project: string, name: string): void {
 }
 
 /** Writes each example to a TypeScript file, and without its types to a JavaScript file. */
-function writeExamples(
-  project: string,
-  pages: readonly string[],
-  rename: (code: string) => string,
-): string[] {
+function writeExamples(project: string, pages: readonly string[]): string[] {
   return pages.flatMap(path =>
     [...readFileSync(path, 'utf8').matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, code], index) => {
       const name = join(project, `${path.replace(/\W+/g, '-')}-${index + 1}.test`)
-      writeFileSync(`${name}.mjs`, stripTypeScriptTypes(rename(code!)))
-      writeFileSync(`${name}.mts`, rename(code!))
+      writeFileSync(`${name}.mjs`, stripTypeScriptTypes(code!))
+      writeFileSync(`${name}.mts`, code!)
       return `${name}.mts`
     }),
   )

@@ -1,7 +1,8 @@
 // Tests what `npm run release` makes, as users install it: the package `vivarium` from its tarball, from a
 // git address and globally, a client alone, and the single executable.
 import assert from 'node:assert/strict'
-import { execFileSync, spawnSync } from 'node:child_process'
+import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import {
   copyFileSync,
   existsSync,
@@ -15,7 +16,10 @@ import {
 import { tmpdir } from 'node:os'
 import { basename, delimiter, dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { freePorts } from '../packages/test-support/src/free-ports.ts'
+import { publint } from 'publint'
+import { formatMessage } from 'publint/utils'
+import { freePorts, freeWatchPort } from '../packages/test-support/src/free-ports.ts'
+import { until } from '../packages/test-support/src/until.ts'
 import { readmeOutputs, redirection, runExamples } from './examples.ts'
 import { commitFolder } from './release/branch.ts'
 import { packClients } from './release/clients.ts'
@@ -57,7 +61,12 @@ test('package.json names the native packages that the workspaces need, for insta
 test('one tarball has the command and all libraries, and all examples of the README and docs/ run with it', async () => {
   const command = [process.execPath, join(project, 'node_modules/.bin/vivarium')] as const
   await runMainJob({ command, folder: project }, ports =>
-    runExamples(project, globSync(['README.md', 'docs/**/*.md'], { cwd: root }), ports, process.execPath),
+    runExamples(
+      project,
+      globSync(['README.md', 'packages/kafkajs/README.md', 'docs/**/*.md'], { cwd: root }),
+      ports,
+      process.execPath,
+    ),
   )
   copyFileSync(join(root, 'tools/release/every-library.mjs'), join(project, 'every-library.mjs'))
   const output = execFileSync(process.execPath, ['every-library.mjs'], {
@@ -89,6 +98,90 @@ test('after the commands of the installation guide, Node runs the programs of th
       )
     }
   })
+})
+
+test('on a Node that is too old, the command says so in one line', () => {
+  const pretend = `data:text/javascript,${encodeURIComponent(
+    "Object.defineProperty(process, 'versions', { value: { ...process.versions, node: '22.1.0' } })",
+  )}`
+  const program = join(project, 'node_modules', '.bin', 'vivarium')
+  assert.throws(
+    () =>
+      execFileSync(process.execPath, ['--import', pretend, program, '--help'], {
+        encoding: 'utf8',
+        stdio: 'pipe',
+        cwd: project,
+        // Otherwise it finds another Node, and runs with that.
+        env: { PATH: '' },
+      }),
+    {
+      status: 1,
+      stdout: '',
+      stderr: `Vivarium needs Node 22.15 or later; this is Node 22.1.0. Fix: upgrade Node, or run: npm install --no-save node-${process.platform}-${process.arch}@26\n`,
+    },
+  )
+})
+
+test('publint reports no problem in any tarball', async () => {
+  for (const path of [tarball, ...clients]) {
+    const { buffer } = Uint8Array.from(readFileSync(path))
+    const { messages, pkg = {} } = await publint({ pack: { tarball: buffer } })
+    assert.deepEqual(
+      messages.map(message => formatMessage(message, pkg)),
+      [],
+      path,
+    )
+  }
+})
+
+test('the package has every page of the manual that its messages name, and the help says where', () => {
+  const installed = join(project, 'node_modules', 'vivarium')
+  const pages = globSync('lib/**/*.js', { cwd: installed }).flatMap(
+    file => readFileSync(join(installed, file), 'utf8').match(/(?<![\w/])docs\/[a-z/-]+\.md/g) ?? [],
+  )
+  assert.ok(pages.includes('docs/guides/alerting.md'))
+  assert.deepEqual(
+    pages.filter(page => !existsSync(join(installed, page))),
+    [],
+  )
+  const help = execFileSync('npx', ['vivarium', '--help'], { cwd: project, encoding: 'utf8' })
+  assert.match(help, /The manual is in node_modules.vivarium.docs\./)
+})
+
+test('the README’s servers start one by one from the package alone, as the README says', async t => {
+  const [zookeeper, kafka] = await freePorts(2)
+  const withOwnPorts = (text: string) =>
+    text.replaceAll('2181', `${zookeeper}`).replaceAll('9092', `${kafka}`)
+  const cwd = mkdtempSync(join(project, 'one-by-one-'))
+  execFileSync('npx', ['vivarium', 'init', 'config'], { cwd })
+  for (const path of globSync(join(cwd, 'config', '*')))
+    writeFileSync(path, withOwnPorts(readFileSync(path, 'utf8')))
+  const section = readFileSync(join(root, 'README.md'), 'utf8').split('## Start the servers one by one')[1]!
+  const steps = withOwnPorts(section.split('```')[1]!).trim().split('\n')
+  const [server, broker, create, watch, consume] = steps.map(step =>
+    step.replace(/^bin\/(vivarium )?/, '').split(' '),
+  )
+  const vivarium = join(project, 'node_modules/.bin/vivarium')
+  const running: ChildProcess[] = []
+  t.after(async () => {
+    for (const child of running.reverse()) if (child.kill()) await once(child, 'exit')
+  })
+  const start = async (args: string[], sign: string) => {
+    const child = spawn(process.execPath, [vivarium, ...args], { cwd })
+    running.push(child)
+    let output = ''
+    for (const stream of [child.stdout, child.stderr]) stream.on('data', text => (output += text))
+    await until(
+      () => output.includes(sign),
+      () => output,
+    )
+  }
+
+  await start(server!, 'binding to port')
+  await start(broker!, '] started (')
+  await start(create!, 'Created topic')
+  await start([...watch!, '--port', `${await freeWatchPort()}`], 'The dashboard is at')
+  await start(consume!, 'Processed a total of 3 messages')
 })
 
 test('the clients and the test kit load where ES modules cannot be required, as in Jest', () => {

@@ -51,13 +51,14 @@ const workloads: Record<string, (records: Stream<string, string>) => void> = {
   window: records =>
     records
       .groupByKey()
-      .window(tumbling('1m'))
+      .window(tumbling('1m', { grace: 0 }))
       .count('counts')
       .toStream()
       .map((n, { key }) => [key, `${n}`])
       .to(out),
   exact: records => workloads.window!(records),
-  join: records => records.join('join', load.stream(right), within('1s'), (a, b) => a + b).to(out),
+  join: records =>
+    records.join('join', load.stream(right), within('1s', { grace: 0 }), (a, b) => a + b).to(out),
 }
 if (kind === 'restore') load.stream(topic('empty', { value: text })).toTable('state')
 else if (kind === 'build')

@@ -2,7 +2,7 @@
 // from the rows.
 import { defaultWarmUpSeconds } from './options.ts'
 import { defaultLimits, minComparedRounds } from './rounds.ts'
-import { plainCopy, titleOf } from './sides.ts'
+import { bareCost, plainCopy, plainDisk, titleOf } from './sides.ts'
 
 /** A row of a table, by the titles of its columns. */
 export type Cells = Readonly<Record<string, string>>
@@ -18,6 +18,7 @@ const headlines: Readonly<Record<string, string>> = {
   'three servers: writes through the leader, pipelined': 'ZooKeeper writes, three servers',
   'produce, 16 KB batches': 'Kafka writes, one broker, 16 KB batches',
   'produce, 1 MB batches': 'the same with 1 MB batches',
+  'produce, 1 MB batches, fsync on': 'the same if Apache syncs too',
   'three brokers, acks=all, 16 KB batches': 'three brokers, `acks=all`, 16 KB batches',
   'production path': 'three brokers, TLS, zstd, 100 partitions, from producer to consumer',
   'production path at 5,000 records/s: median':
@@ -29,7 +30,14 @@ const headlines: Readonly<Record<string, string>> = {
 /** The names under which the summary shows other rows, if they have the worst ratio. */
 const fullNames: Readonly<Record<string, string>> = {
   'three servers: one write at a time, 99th percentile': 'ZooKeeper writes, one at a time, 99th percentile',
+  'commit at 200 transactions/s, median': 'median latency of a commit, at 200 transactions/s',
   'one producer, one partition': 'our producer, one partition, 100 ms away',
+  'produce, 10,000 lines': '`vivarium produce` of 10,000 lines, mostly start-up',
+  'produce, 10,000 lines: memory': 'memory of `vivarium produce` for 10,000 lines',
+  'consume, 10,000 lines': '`vivarium consume` of 10,000 records, mostly start-up',
+  'produce, 1,000,000 lines: memory': 'memory of `vivarium produce`',
+  'write 1000 bytes, 100 records a call, TLS and zstd':
+    'CPU time of our client for a record, with TLS and zstd',
   backlog: 'parsing and shipping a backlog of log lines',
   'backlog: CPU': 'CPU time for parsing and shipping a log line',
 }
@@ -105,6 +113,8 @@ ${summaryOf([...sections.values()].flatMap(({ rows }) => rows))}
 
 - "Apache" is ZooKeeper 3.9, or Kafka 3.9 with one ZooKeeper server. "Kafka 4" runs with one KRaft controller, and is measured only for the
   main Kafka workloads. The CPU time and memory of a Kafka cluster include its ZooKeeper server or KRaft controller.
+- Both sides have their default settings. So **Vivarium's brokers sync each write before they acknowledge it, and Apache's do not**. In rows
+  with "fsync on", both sync, and in rows with "fsync off", neither does.
 - A ratio is Vivarium's value divided by the other system's value. Parentheses give the 95 % confidence interval.
 - A ratio is marked as a tie if its interval includes 1, and as a loss if the whole interval favours the other system.
 - A ratio that favours Vivarium is left out if the other system was still warming up ("not warm"), and so is a win whose interval reaches
@@ -114,7 +124,8 @@ ${summaryOf([...sections.values()].flatMap(({ rows }) => rows))}
 **Method**
 
 - A workload is measured in rounds. In each round, the systems run one after another, and their order changes from round to round. The load
-  generators run on the same machine as the servers.
+  generators run on the same machine as the servers. Between the turns of Kafka brokers, the page cache is written to disk, and nobody is
+  charged for that time.
 - Each value is the geometric mean of the rounds. Confidence intervals come from Student's t-distribution, applied to the logarithms of the
   per-round ratios. An interval covers only the noise within one run, so separate runs can differ by more.
 - The benchmark adds rounds until all intervals of a workload are within ±${defaultLimits.precision * 100} %, or until a time limit is reached. The default limit is ${defaultLimits.seconds} s
@@ -181,7 +192,7 @@ function fair(row: Cells, coldSides: readonly string[]): Cells {
 function summaryOf(all: readonly Cells[]): string {
   const worstFirst = all
     .flatMap(ratiosOf)
-    .filter(({ title }) => title !== ratioTitleOf(plainCopy))
+    .filter(({ title }) => ![plainCopy, plainDisk, bareCost].map(ratioTitleOf).includes(title))
     .sort((a, b) => a.advantage - b.advantage)
   const worst = worstFirst.find(({ isLoss }) => isLoss) ?? worstFirst[0]
   const toApache = worstFirst.filter(({ title }) => title === ratioTitleOf('apache'))

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { cpus, release, totalmem } from 'node:os'
 import Table from 'cli-table3'
 import { type Cells, ratioTitleOf } from './results-page.ts'
@@ -109,7 +110,8 @@ export function origin(): string {
 export function machine(): string {
   const java = execFileSync('sh', ['-c', 'java -version 2>&1 | head -1'], { encoding: 'utf8' }).trim()
   const memory = (totalmem() / 2 ** 30).toFixed(0)
-  return `${cpus().length} cores (${cpus()[0]!.model.trim()}), ${memory} GiB, Linux ${release()}; Node ${process.versions.node}; ${java}; Apache ZooKeeper 3.9.7, Apache Kafka 3.9.2 and 4.4.0`
+  const congestionControl = readFileSync('/proc/sys/net/ipv4/tcp_congestion_control', 'utf8').trim()
+  return `${cpus().length} cores (${cpus()[0]!.model.trim()}), ${memory} GiB, Linux ${release()}, TCP with ${congestionControl}; Node ${process.versions.node}; ${java}; Apache ZooKeeper 3.9.7, Apache Kafka 3.9.2 and 4.4.0`
 }
 
 /** For example "1.04x (0.97–1.08) tie". A win has no label. */

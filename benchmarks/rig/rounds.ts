@@ -5,6 +5,7 @@
  * be twice as fast a minute later. The rounds go on until all confidence intervals of the workload are narrow,
  * or until its time limit. The verdict never decides when to stop, because that would produce false wins.
  */
+import { execFileSync } from 'node:child_process'
 import type { Figure, Row } from './results.ts'
 import { estimateMean, estimateRatio, isNarrow } from './statistics.ts'
 
@@ -43,18 +44,25 @@ export async function inRounds(
   }
 }
 
-/** Builds the turns of `inRounds` from a list of sides, or of their running servers. */
+/**
+ * Builds the turns of `inRounds` from a list of sides, or of their running servers. Each turn begins with no
+ * dirty pages, because a side that syncs would otherwise wait for what the previous side left unwritten.
+ */
 export function turnsOf<T extends { readonly name: string }>(
   sides: readonly T[],
   turn: (side: T, round: number) => ReturnType<Turn>,
 ): Record<string, Turn> {
-  return Object.fromEntries(sides.map(side => [side.name, (round: number) => turn(side, round)]))
+  const turnOf = (side: T) => (round: number) => {
+    execFileSync('sync')
+    return turn(side, round)
+  }
+  return Object.fromEntries(sides.map(side => [side.name, turnOf(side)]))
 }
 
 /**
  * The order of the turns in a round, from a balanced Latin square (a Williams design). Each side is first
  * equally often, and follows each other side equally often. That matters because a turn leaves work behind,
- * such as dirty pages.
+ * such as garbage to collect.
  */
 export function orderOf<T>(sides: readonly T[], round: number): T[] {
   const count = sides.length

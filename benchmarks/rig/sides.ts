@@ -14,6 +14,10 @@ export const ours = { name: 'ours', root: ownRoot } as const satisfies Side
 
 /** The title of a peer that does much less work than Vivarium, and only shows what the machine can do. */
 export const plainCopy = 'rsyslog, only copying lines'
+/** The title of a loop that only writes and syncs files, and shows what the disk can do. */
+export const plainDisk = 'the disk alone'
+/** The title of a program that only moves the bytes of a workload, for want of a peer that does the same work. */
+export const bareCost = 'the bare cost'
 
 const titles: Readonly<Record<string, string>> = { ours: 'Vivarium', apache: 'Apache', kraft: 'Kafka 4' }
 

@@ -17,6 +17,8 @@ const name = 'cold history'
 const rate = 1_000
 const seconds = 4
 const evictEveryMs = 250
+/** A virtual disk can stall for 200 ms shortly after the previous turn's reading, which is not part of "without it". */
+const quietMs = 2_000
 const batchBytes = 16 * 1024
 const partitions = 6
 /** The same for all sides, because a smaller history is back in the page cache sooner. */
@@ -67,6 +69,7 @@ async function prepare(stack: AsyncDisposableStack, cluster: RunningCluster): Pr
   }
   const measure = async () => {
     await evictHistory(servers)
+    await delay(quietMs)
     const alone = await tail(rate, seconds)
     const together = Promise.all([tail(rate, seconds), readHistory(seconds)])
     while ((await Promise.race([together, delay(evictEveryMs, 'evict')])) === 'evict')

@@ -1,12 +1,13 @@
 import type { NewTopic } from '@vivarium/kafka-client'
 import { type Codec, compressedBatch } from '../load/compressed-batch.ts'
 import { compileTlsLoad, runLoadProgram } from '../load/load-program.ts'
+import { syncedWritesPerSecond } from '../load/synced-writes.ts'
 import type { Options } from '../rig/options.ts'
 import { type Figure, less, more, type Row } from '../rig/results.ts'
 import { isMainWorkload } from '../rig/results-page.ts'
-import { inRounds, turnsOf } from '../rig/rounds.ts'
+import { inRounds, type Turn, turnsOf } from '../rig/rounds.ts'
 import { type RunningCluster, startClusters } from '../rig/servers.ts'
-import { withoutKraft } from '../rig/sides.ts'
+import { plainDisk, withoutKraft } from '../rig/sides.ts'
 import { create, createForLoad } from '../rig/topics.ts'
 import { warmUp } from '../rig/warm-up.ts'
 import { compareApplications } from './applications.ts'
@@ -59,6 +60,7 @@ const kb = 1024
 /** Unanswered requests per connection: as many as Kafka's clients allow. */
 const produceWindow = 5
 const partitions = 6
+const recordBytes = 100
 
 const produceLoads: readonly Load[] = [
   { name: 'produce, 16 KB batches', op: 'produce', batchBytes: 16 * kb, connections: 12 },
@@ -76,6 +78,16 @@ const produceLoads: readonly Load[] = [
     }),
   ),
 ]
+/** The disk bounds these loads, so they are also measured with syncs on both sides, and beside the disk alone. */
+const syncedLoads = produceLoads
+  .filter(({ batchBytes }) => batchBytes === 1 || batchBytes > 500 * kb)
+  .map(
+    (load): Load => ({
+      ...load,
+      name: `${load.name}, fsync on`,
+      topic: { name: `synced-${load.batchBytes}`, partitions, configs: { 'flush.messages': '1' } },
+    }),
+  )
 const fetchLoads: readonly Load[] = [
   { name: 'fetch, 1 MB', op: 'fetch', batchBytes: 16 * kb, maxBytes: 1024 * kb, connections: 6 },
   { name: 'fetch, 64 KB', op: 'fetch', batchBytes: 16 * kb, maxBytes: 64 * kb, connections: 12 },
@@ -108,7 +120,7 @@ const fsyncLoads = [12, 100].flatMap(partitions =>
       topic: {
         name: `fsync-${fsync}-${partitions}`,
         partitions,
-        configs: fsync === 'on' ? { 'flush.messages': '1' } : {},
+        configs: { 'flush.messages': fsync === 'on' ? '1' : String(Number.MAX_SAFE_INTEGER) },
       },
     }),
   ),
@@ -146,7 +158,7 @@ async function* compareSingleBrokers(options: Options): AsyncGenerator<Row> {
   const isWanted = ({ name }: Load) => options.isWanted(name)
   const withTls = tlsLoads.filter(isWanted)
   yield* compare(options, 1, [
-    ...[...produceLoads, ...fetchLoads].filter(isWanted),
+    ...[...produceLoads, ...syncedLoads, ...fetchLoads].filter(isWanted),
     ...(withTls.length > 0 && compileTlsLoad() ? withTls : []),
   ])
 }
@@ -230,9 +242,19 @@ async function* compare(
       )
       return what === loads.at(-1) ? [...figures, less(memoryRowOf(what), 'MB', servers.memoryMb())] : figures
     })
-    yield* await inRounds(options, turns)
+    yield* await inRounds(
+      options,
+      syncedLoads.includes(what) ? { ...turns, [plainDisk]: diskTurn(what) } : turns,
+    )
   }
   if (afterwards !== undefined) yield* await afterwards(withoutKraft(all))
+}
+
+function diskTurn({ name, batchBytes }: Load): Turn {
+  return async () => {
+    const rate = await syncedWritesPerSecond(partitions, Math.max(recordBytes, batchBytes), secondsPerTurn[1])
+    return [batchBytes === 1 ? more(name, '1/s', rate) : more(name, 'MB/s', (rate * batchBytes) / 1e6)]
+  }
 }
 
 /** Memory depends on the load, so a run that ends with another load must not replace the published row. */

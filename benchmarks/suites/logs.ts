@@ -58,7 +58,7 @@ const rows = {
 const vivarium = fileURLToPath(new URL('../../bin/vivarium', import.meta.url))
 const timestamp = () => new Date().toISOString().replace('T', ' ').replace('.', ',').slice(0, -1)
 
-function lines(count: number, last = 'closed'): string {
+export function lines(count: number, last = 'closed'): string {
   const start = `${timestamp()} [myid:1] - INFO  [NIOWorkerThread-3:NIOServerCnxn@1056] - Socket connection for client`
   const line = (n: number) =>
     `${start} /10.0.${n % 250}.7:${30_000 + (n % 20_000)} with session 0x${n.toString(16)}a0b1c2d3e`

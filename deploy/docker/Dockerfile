@@ -6,10 +6,10 @@ ARG BASE=node:26.15.1-slim
 FROM $BASE AS build
 WORKDIR /source
 COPY . .
-RUN npm run build \
+RUN npm run setup && npm pack \
  && mkdir /opt/vivarium && cd /opt/vivarium \
- && npm init --yes >/dev/null && npm install --omit=dev --no-audit --no-fund /source/dist/*.tgz @aws-sdk/client-s3@3 aws-msk-iam-sasl-signer-js@1 \
- && cp /source/deploy/docker/start.mjs /source/deploy/docker/layout.sh . \
+ && npm init --yes >/dev/null && npm install --omit=dev --no-audit --no-fund /source/vivarium-*.tgz @aws-sdk/client-s3@3 aws-msk-iam-sasl-signer-js@1 \
+ && ln -s node_modules/vivarium/lib/container/main.js start.mjs && cp /source/deploy/docker/layout.sh . \
  && mkdir bin && cp /source/deploy/docker/tool.sh bin/vivarium \
  && for script in $(cd /source/bin && ls kafka-* zk* zookeeper-* schema-*) cub task; do ln -s vivarium bin/$script && ln -sf vivarium bin/${script%.sh}; done
 

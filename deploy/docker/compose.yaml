@@ -1,7 +1,8 @@
 # A ZooKeeper server, a broker, a schema registry, the monitor and the dashboard on one machine. In the root of a clone:
 #   docker compose --file deploy/docker/compose.yaml up
 # Programs on this machine connect to localhost:9092, other containers to broker:19092; the schema registry is at http://localhost:8081
-# and http://registry:8081. The dashboard is at http://localhost:8080; its token is in the log of its container. Alerts go to the receivers in config/alerts.json, which docs/guides/alerting.md describes.
+# and http://registry:8081. The dashboard is at http://localhost:8080; `docker compose exec dashboard cat /var/lib/vivarium/dashboard-token` prints its token.
+# Alerts go to the receivers in config/alerts.json, which docs/guides/alerting.md describes.
 name: vivarium
 
 x-server: &server
@@ -51,15 +52,13 @@ services:
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INTERNAL:PLAINTEXT,PLAINTEXT:PLAINTEXT
       KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
       KAFKA_VIVARIUM_DELETED_TOPIC_RETENTION_MS: 86400000
-      KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR: 1
-      KAFKA_TRANSACTION_STATE_LOG_REPLICATION_FACTOR: 1
-      KAFKA_TRANSACTION_STATE_LOG_MIN_ISR: 1
   registry:
     <<: *server
     command: registry
     healthcheck:
       <<: *ready
-      test: [CMD, curl, --fail, --silent, --noproxy, "*", "http://127.0.0.1:8081/schemas/types"]
+      # Any answer counts, also a demand to log in: the registry listens only after it has read all schemas.
+      test: [CMD, curl, --silent, --output, /dev/null, --noproxy, "*", "http://127.0.0.1:8081/schemas/types"]
     depends_on: { broker: { condition: service_healthy } }
     ports: ["127.0.0.1:8081:8081"]
     environment:

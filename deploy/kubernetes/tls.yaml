@@ -1,4 +1,5 @@
 # The cluster with mutual TLS and an external listener; see kustomization.yaml.
+# It has no schema registry, which would have no logins.
 #
 # This file is generated from deploy/helm: UPDATE=1 node --test tools/interop/parts/containers/chart.test.ts
 ---
@@ -29,20 +30,6 @@ metadata:
 spec:
   maxUnavailable: 1
   selector: { matchLabels: { app: monitor } }
----
-# Draining nodes evicts one of these pods at a time. Disruption budgets do not apply to updates.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: registry
-  labels:
-    app: registry
-    app.kubernetes.io/name: vivarium
-    app.kubernetes.io/instance: "vivarium"
-    app.kubernetes.io/component: registry
-spec:
-  maxUnavailable: 1
-  selector: { matchLabels: { app: registry } }
 ---
 # Draining nodes evicts one of these pods at a time. Disruption budgets do not apply to updates.
 apiVersion: policy/v1
@@ -168,19 +155,6 @@ spec:
 apiVersion: v1
 kind: Service
 metadata:
-  name: registry
-  labels:
-    app: registry
-    app.kubernetes.io/name: vivarium
-    app.kubernetes.io/instance: "vivarium"
-    app.kubernetes.io/component: registry
-spec:
-  selector: { app: registry }
-  ports: [ { name: http, port: 8081 } ]
----
-apiVersion: v1
-kind: Service
-metadata:
   name: zookeeper
   labels:
     app: zookeeper
@@ -288,8 +262,6 @@ spec:
                   key: secret
                   name: monitoring
                   optional: false
-            - name: SCHEMA_REGISTRY
-              value: http://registry:8081
             - name: MONITOR_URL
               value: http://monitor-status:9080
             - name: CONFIG_EXTRA
@@ -308,125 +280,6 @@ spec:
         - name: data
           persistentVolumeClaim:
             claimName: dashboard
-        - emptyDir: {}
-          name: tmp
-        - name: tls
-          secret:
-            secretName: vivarium-tls
-        - emptyDir:
-            medium: Memory
-          name: keystore
----
-apiVersion: apps/v1
-kind: Deployment
-metadata:
-  name: registry
-  labels:
-    app: registry
-    app.kubernetes.io/name: vivarium
-    app.kubernetes.io/instance: "vivarium"
-    app.kubernetes.io/component: registry
-spec:
-  replicas: 2
-  selector: { matchLabels: { app: registry } }
-  template:
-    metadata:
-      labels:
-        app: registry
-        app.kubernetes.io/component: registry
-        app.kubernetes.io/instance: vivarium
-        app.kubernetes.io/name: vivarium
-    spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - podAffinityTerm:
-                labelSelector:
-                  matchLabels:
-                    app: registry
-                topologyKey: kubernetes.io/hostname
-              weight: 100
-      topologySpreadConstraints:
-        - maxSkew: 1
-          topologyKey: topology.kubernetes.io/zone
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector:
-            matchLabels:
-              app: registry
-      securityContext:
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        runAsGroup: 1000
-        runAsNonRoot: true
-        runAsUser: 1000
-        seccompProfile:
-          type: RuntimeDefault
-      containers:
-        - name: registry
-          image: "vivarium:latest"
-          imagePullPolicy: IfNotPresent
-          args:
-            - registry
-          ports:
-            - containerPort: 8081
-              name: http
-          readinessProbe:
-            httpGet:
-              path: /schemas/types
-              port: 8081
-            periodSeconds: 5
-            timeoutSeconds: 5
-          terminationMessagePolicy: FallbackToLogsOnError
-          securityContext:
-            allowPrivilegeEscalation: false
-            capabilities:
-              drop:
-                - ALL
-            readOnlyRootFilesystem: true
-          resources:
-            requests:
-              cpu: 25m
-              memory: 128Mi
-          env:
-            - name: NAMESPACE
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.namespace
-            - name: VIVARIUM_TLS_SECRET
-              value: /etc/vivarium-tls
-            - name: VIVARIUM_TLS_KEYSTORE
-              value: /run/vivarium/keystore.pem
-            - name: SCHEMA_REGISTRY_HOST_NAME
-              valueFrom:
-                fieldRef:
-                  fieldPath: status.podIP
-            - name: SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS
-              value: broker-0.broker.$(NAMESPACE).svc:9092,broker-1.broker.$(NAMESPACE).svc:9092,broker-2.broker.$(NAMESPACE).svc:9092
-            - name: SCHEMA_REGISTRY_KAFKASTORE_SECURITY_PROTOCOL
-              value: SSL
-            - name: SCHEMA_REGISTRY_KAFKASTORE_SSL_KEYSTORE_LOCATION
-              value: /run/vivarium/keystore.pem
-            - name: SCHEMA_REGISTRY_KAFKASTORE_SSL_KEYSTORE_TYPE
-              value: PEM
-            - name: SCHEMA_REGISTRY_KAFKASTORE_SSL_TRUSTSTORE_LOCATION
-              value: /etc/vivarium-tls/ca.crt
-            - name: SCHEMA_REGISTRY_KAFKASTORE_SSL_TRUSTSTORE_TYPE
-              value: PEM
-          volumeMounts:
-            - mountPath: /var/lib/vivarium
-              name: settings
-            - mountPath: /tmp
-              name: tmp
-            - mountPath: /etc/vivarium-tls
-              name: tls
-              readOnly: true
-            - mountPath: /run/vivarium
-              name: keystore
-      volumes:
-        - emptyDir: {}
-          name: settings
         - emptyDir: {}
           name: tmp
         - name: tls
@@ -731,8 +584,6 @@ spec:
                   key: secret
                   name: monitoring
                   optional: false
-            - name: SCHEMA_REGISTRY
-              value: http://registry:8081
             - name: ZOOKEEPER_LOGS
               value: zookeeper-0.zookeeper.$(NAMESPACE).svc:9181,zookeeper-1.zookeeper.$(NAMESPACE).svc:9181,zookeeper-2.zookeeper.$(NAMESPACE).svc:9181
             - name: BROKER_LOGS
@@ -850,7 +701,6 @@ spec:
             httpGet:
               path: /ready
               port: 8080
-            initialDelaySeconds: 40
             periodSeconds: 5
             timeoutSeconds: 5
           terminationMessagePolicy: FallbackToLogsOnError
@@ -876,7 +726,7 @@ spec:
             - name: ZOO_SERVERS
               value: server.1=zookeeper-0.zookeeper.$(NAMESPACE).svc:2888:3888 server.2=zookeeper-1.zookeeper.$(NAMESPACE).svc:2888:3888 server.3=zookeeper-2.zookeeper.$(NAMESPACE).svc:2888:3888
             - name: ZOO_CFG_EXTRA
-              value: client.certReload=true quorumListenOnAllIPs=true secureClientPort=2181 ssl.keyStore.location=/run/vivarium/keystore.pem ssl.quorum.clientHostnameVerification=true ssl.quorum.keyStore.location=/run/vivarium/keystore.pem ssl.quorum.trustStore.location=/etc/vivarium-tls/ca.crt ssl.quorum.trustStore.type=PEM ssl.trustStore.location=/etc/vivarium-tls/ca.crt ssl.trustStore.type=PEM sslQuorum=true sslQuorumReloadCertFiles=true
+              value: client.certReload=true quorumListenOnAllIPs=true secureClientPort=2181 ssl.keyStore.location=/run/vivarium/keystore.pem ssl.quorum.keyStore.location=/run/vivarium/keystore.pem ssl.quorum.trustStore.location=/etc/vivarium-tls/ca.crt ssl.quorum.trustStore.type=PEM ssl.trustStore.location=/etc/vivarium-tls/ca.crt ssl.trustStore.type=PEM sslQuorum=true sslQuorumReloadCertFiles=true
             - name: VIVARIUM_LOG_LISTEN
               value: :9181
             - name: VIVARIUM_MONITOR_SECRET

@@ -736,7 +736,6 @@ spec:
             httpGet:
               path: /ready
               port: 8080
-            initialDelaySeconds: 40
             periodSeconds: 5
             timeoutSeconds: 5
           terminationMessagePolicy: FallbackToLogsOnError

@@ -32,7 +32,7 @@ using _page = await servePage({
 await Promise.all([followResults(), followLeader()])
 
 async function followResults(): Promise<void> {
-  const options = { isReadCommitted: true, signal: shutdown }
+  const options = { signal: shutdown }
   for await (const records of readTopics(cluster, [{ topic: revenue, last: 1_000 }], options))
     for (const { value } of records) if (value !== null) latest.set(value.store, value)
 }

@@ -11,7 +11,7 @@ export async function paint(
   const topics = ['pictures', 'thumbnails', 'spoilt-pictures']
   await new Admin(cluster).createTopics(topics.map(name => ({ name, partitions: 1 })))
   const producer = new Producer(cluster)
-  const queue = new JobQueue(cluster, { groupId: 'painters', topics: ['pictures'], startAt: 'earliest' })
+  const queue = new JobQueue(cluster, { groupId: 'painters', topics: ['pictures'] })
   process.once('SIGTERM', () => queue.close())
 
   await queue.eachJob(

@@ -30,7 +30,6 @@ await producer.start()
 const positions = new Map<string, number>()
 for await (const records of readTopics(cluster, [{ topic: checkpoints }], {
   untilEnd: true,
-  isReadCommitted: true,
 }))
   for (const { key, value } of records) positions.set(key!, value!)
 

@@ -12,9 +12,7 @@ totals.toStream().to(results)
 test('under simulated faults, each entry is counted exactly once', () =>
   simulate({ runs: Number(process.env.RUNS ?? 3) }, async sim => {
     for (const { name } of [entries, results]) await sim.createTopic(name)
-    sim.process('logs', { instances: 2 }, ({ bootstrapServers }) =>
-      logs.start({ bootstrapServers, guarantee: 'exactly-once' }),
-    )
+    sim.process('logs', { instances: 2 }, ({ bootstrapServers }) => logs.start({ bootstrapServers }))
     const played = Array.from({ length: 30 }, (_, i) => ({
       id: `${i}`,
       service: 'shop',

@@ -12,7 +12,6 @@ await using cluster = new Cluster({ bootstrapServers, clientId: 'billing', logge
 const consumer = new GroupConsumer(cluster, {
   groupId: 'shop-billing',
   topics: [placedOrders],
-  startAt: 'earliest',
   sessionTimeoutMs: 10_000,
 })
 void shutdownRequested.then(() => consumer.close({ timeoutMs: 10_000 }))

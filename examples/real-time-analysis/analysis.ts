@@ -47,7 +47,7 @@ const reports = pages
   .withTimestamp((_, window) => window.end - 1)
   .map((result, window): [string, PageReport] => ['site', { page: window.key, ...result }])
   .groupByKey()
-  .window(tumbling('1m', { emit: 'close' }))
+  .window(tumbling('1m', { grace: 0, emit: 'close' }))
   .aggregate(
     'ranking',
     summary({

@@ -8,9 +8,7 @@ test('under simulated faults, each minute is reported once, with all its views',
   simulate({ runs: Number(process.env.RUNS ?? 3) }, async sim => {
     for (const { name } of [pageViews, checkouts, minuteReports, finishedVisits, lateViews])
       await sim.createTopic(name)
-    sim.process('analysis', { instances: 2 }, ({ bootstrapServers }) =>
-      analysis.start({ bootstrapServers, guarantee: 'exactly-once' }),
-    )
+    sim.process('analysis', { instances: 2 }, ({ bootstrapServers }) => analysis.start({ bootstrapServers }))
     const startMs = (Math.floor(Date.now() / 60_000) - 10) * 60_000
     const views = Array.from({ length: 24 }, (_, i) => ({
       page: `/${i % 4}`,

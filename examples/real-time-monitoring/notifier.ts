@@ -12,9 +12,7 @@ await using cluster = new Cluster({ bootstrapServers, clientId: 'notifier', logg
 const consumer = new GroupConsumer(cluster, {
   groupId: 'service-notifier',
   topics: [alerts],
-  startAt: 'earliest',
   // The alerts of an aborted transaction must wake nobody up.
-  isReadCommitted: true,
   sessionTimeoutMs: 10_000,
 })
 void shutdownRequested.then(() => consumer.close({ timeoutMs: 10_000 }))

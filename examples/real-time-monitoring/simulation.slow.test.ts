@@ -7,9 +7,7 @@ test('under simulated faults, a long peak fires and resolves once, and a short p
   simulate({ runs: Number(process.env.RUNS ?? 3) }, async sim => {
     const { monitor } = createMonitor(() => ({ thresholds: { queue: 5 }, forSeconds: 2 }))
     for (const { name } of [samples, alerts]) await sim.createTopic(name)
-    sim.process('monitor', { instances: 2 }, ({ bootstrapServers }) =>
-      monitor.start({ bootstrapServers, guarantee: 'exactly-once' }),
-    )
+    sim.process('monitor', { instances: 2 }, ({ bootstrapServers }) => monitor.start({ bootstrapServers }))
     const played = [9, 9, 1, 6, 7, 8, 9, 2].map((value, i) => ({
       metric: 'queue',
       value,

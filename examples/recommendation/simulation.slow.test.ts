@@ -12,9 +12,7 @@ boughtTogether.toStream().to(results)
 test('under simulated faults, each pair of items in a basket is counted exactly once', () =>
   simulate({ runs: Number(process.env.RUNS ?? 3) }, async sim => {
     for (const { name } of [baskets, trials, results]) await sim.createTopic(name)
-    sim.process('shop', { instances: 2 }, ({ bootstrapServers }) =>
-      recommender.start({ bootstrapServers, guarantee: 'exactly-once' }),
-    )
+    sim.process('shop', { instances: 2 }, ({ bootstrapServers }) => recommender.start({ bootstrapServers }))
     await sim.produce(baskets.name, Array(10).fill('{"items":["tea","cup"]}'))
     await sim.untilCaughtUp(recommender.id)
     const weights = (await sim.consume(results)).map(({ key, value }) => [

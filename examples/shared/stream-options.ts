@@ -5,9 +5,6 @@ import { bootstrapServers, dataFolder } from './environment.ts'
 export function streamOptions({ id }: App): StartOptions {
   return {
     bootstrapServers,
-    // With the default, at least once, a crash would count records twice.
-    guarantee: 'exactly-once',
-    commitEvery: '1s',
     state: { folder: dataFolder('state') },
     // Any instance can then read the tables of all instances.
     queries: {},

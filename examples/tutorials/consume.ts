@@ -5,7 +5,6 @@ await using cluster = new Cluster({ bootstrapServers })
 const consumer = new GroupConsumer(cluster, {
   groupId: 'visit-printers',
   topics: [visits],
-  startAt: 'earliest',
   onAssigned: partitions => console.log(`assigned ${partitions.length} of the 2 partitions`),
 })
 process.on('SIGINT', () => consumer.close())

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { runParts } from '../../benchmarks/rig/parts.ts'
 import { more, type Row } from '../../benchmarks/rig/results.ts'
-import { inRounds, type Limits, orderOf, turnsOf } from '../../benchmarks/rig/rounds.ts'
+import { inRounds, type Limits, orderOf } from '../../benchmarks/rig/rounds.ts'
 
 const limits = { precision: 0.05, seconds: 100 }
 const steady = () => 100
@@ -11,11 +11,11 @@ const noisy = (round: number) => (round % 2 === 0 ? 50 : 200)
 /** Counts the rounds of sides whose turns take one simulated second. */
 async function roundsOf(limits: Limits, values: Record<string, (round: number) => number>): Promise<number> {
   let nowMs = 0
-  const sides = Object.entries(values).map(([name, valueIn]) => ({ name, valueIn }))
-  const turns = turnsOf(sides, async ({ valueIn }, round) => {
+  const turnOf = (valueIn: (round: number) => number) => async (round: number) => {
     nowMs += 1000
     return [more('writes', '1/s', valueIn(round))]
-  })
+  }
+  const turns = Object.fromEntries(Object.entries(values).map(([name, valueIn]) => [name, turnOf(valueIn)]))
   const [row] = await inRounds(limits, turns, () => nowMs)
   return row!.samples.ours!.length
 }

@@ -225,6 +225,18 @@ export const sources = {
         'org.slf4j:slf4j-nop:1.7.36',
       ]),
   },
+  avro: {
+    what: 'Apache Avro 1.12 for Java',
+    fetch: (into: string) => fetchJars(into, ['org.apache.avro:avro:1.12.1', 'org.slf4j:slf4j-nop:1.7.36']),
+  },
+  protobuf: {
+    what: 'Protocol Buffers 4.29 for Java',
+    fetch: (into: string) =>
+      fetchJars(into, [
+        'com.google.protobuf:protobuf-java:4.29.3',
+        'com.google.protobuf:protobuf-java-util:4.29.3',
+      ]),
+  },
   'kafkajs-registry': {
     what: "KafkaJS's registry client 4.1.0",
     fetch: async (into: string) => {
@@ -353,10 +365,20 @@ export const sources = {
     },
   },
   'oldest-node': {
-    what: 'Node 24.6.0, the oldest that runs the examples as they stand',
+    what: 'Node 22.15.0, the oldest supported one, and 24.6.0, the oldest that runs the examples as they stand',
     fetch: async (into: string) => {
       mkdirSync(into, { recursive: true })
-      await run('npm', ['install', '--prefix', into, '--no-audit', '--no-fund', 'node@24.6.0'])
+      const binary = `npm:node-${process.platform}-${process.arch}`
+      const versions = [`node-for-commands@${binary}@22.15.0`, `node-for-programs@${binary}@24.6.0`]
+      await run('npm', [
+        'install',
+        '--prefix',
+        into,
+        '--no-audit',
+        '--no-fund',
+        '--no-bin-links',
+        ...versions,
+      ])
     },
   },
   seaweedfs: {

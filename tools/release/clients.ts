@@ -48,6 +48,8 @@ function manifestOf({ manifest, entries }: Published, parts: readonly Published[
     type,
     engines,
     files: ['lib'],
+    // Bundlers must keep every module: `platform`, for one, checks the version of Node when it is loaded.
+    sideEffects: true,
     ...dualManifest(entries.map(entry => [entry.name, `./lib/${fileOf(entry.name)}`])),
     ...nativeDependencies(parts),
     ...(peerDependencies && { peerDependencies, peerDependenciesMeta }),

@@ -31,9 +31,7 @@ export async function addCommonJs(folder: string, entries: readonly string[]): P
   for (const path of globSync('**/*.d.ts', { cwd: folder }).map(name => join(folder, name)))
     writeFileSync(
       path.replace(/ts$/, 'cts'),
-      readFileSync(path, 'utf8')
-        .replace(/(['"]\.[^'"]*)\.[jt]s(?=['"])/g, '$1.cjs')
-        .replace(/^\/\/# sourceMappingURL=.*/m, ''),
+      readFileSync(path, 'utf8').replace(/(['"]\.[^'"]*)\.[jt]s(?=['"])/g, '$1.cjs'),
     )
 }
 

@@ -1,4 +1,4 @@
-import { globSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /**
@@ -13,9 +13,17 @@ export function writeLicenses(files: readonly string[], into: string): void {
   )
   const texts = [...folders].sort().map(folder => {
     const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))
-    const [own] = globSync('{LICENSE,LICENCE,license,License}*', { cwd: folder })
-    const text = own === undefined ? '' : readFileSync(join(folder, own), 'utf8').trim()
+    const text = readFileSync(licenseFileOf(name, folder), 'utf8').trim()
     return `${name} ${version}: ${license}\n\n${text}\n`
   })
   writeFileSync(into, texts.join(`\n${'-'.repeat(80)}\n\n`))
+}
+
+/** Some packages are published without a licence file. The folder `licenses` has one for each. */
+function licenseFileOf(name: string, folder: string): string {
+  const [own] = globSync('{LICENSE,LICENCE,license,License}*', { cwd: folder })
+  if (own !== undefined) return join(folder, own)
+  const kept = join(import.meta.dirname, 'licenses', `${name.replace('@', '').replace('/', '-')}.txt`)
+  if (existsSync(kept)) return kept
+  throw new Error(`The bundled package ${name} has no licence file. Fix: save its licence as ${kept}`)
 }

@@ -54,7 +54,7 @@ export async function runMainJob(
     assert.match(run(['kafka-console-consumer', ...reading, ...broker]), /^first order$/m)
     assert.match(
       run(['zk-cli', '-server', `127.0.0.1:${zookeeper}`, 'ls', '/brokers']),
-      /\[ids, seqid, topics\]/,
+      /\[generations, ids, seqid, topics\]/,
     )
     const page = await fetch(`http://127.0.0.1:${dashboard}/`)
     assert.match(await page.text(), /<script type="module"/)

@@ -1,11 +1,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { dirname, join, posix } from 'node:path'
+import { dirname, join } from 'node:path'
 import { type Plugin, rolldown } from 'rolldown'
 import { mergedModules } from './merged-modules.ts'
 import { type Manifest, type Published, root, scope, threadFiles } from './published.ts'
 
 /**
- * Writes the packages' modules as JavaScript, each to `<package>/dist/` as in its own tarball, because
+ * Writes the packages' modules as JavaScript, each to `<package>/dist/` in the layout of its sources, because
  * modules find threads and other files beside themselves. JavaScript from npm is included; packages in
  * `outside` are not. Returns the files of included packages.
  */
@@ -14,9 +14,7 @@ export async function writeModules(
   outside: Manifest,
   into: string,
 ): Promise<string[]> {
-  const programs = packages.flatMap(({ folder, manifest }) =>
-    Object.values(manifest.bin ?? {}).map(path => sourceOf(folder, path)),
-  )
+  const programs = Object.values(outside.bin ?? {}).map(sourceOf)
   const bundle = await rolldown({
     cwd: root,
     input: [
@@ -92,9 +90,9 @@ function outputPathOf(name: string): string {
     .replaceAll('node_modules', 'vendor')
 }
 
-/** `./dist/bin.js` is compiled from `src/bin.ts`. */
-export function sourceOf(folder: string, compiled: string): string {
-  return posix.join('packages', folder, compiled.replace(/^(\.\/)?dist\//, 'src/').replace(/\.js$/, '.ts'))
+/** `lib/cli/dist/bin.js` is compiled from `packages/cli/src/bin.ts`. */
+function sourceOf(compiled: string): string {
+  return compiled.replace(/^lib\/([^/]+)\/dist\/(.*)\.js$/, 'packages/$1/src/$2.ts')
 }
 
 /** The place of a module that was compiled from a source of this clone, without its extension. */

@@ -7,7 +7,6 @@ import { writeExampleApplications } from './example-applications.ts'
 import { writeLicenses } from './licenses.ts'
 import { writeEntry, writeModules } from './modules.ts'
 import { importName, publishedPackages, readManifest, root } from './published.ts'
-import { writeReference } from './reference.ts'
 import { Types } from './types.ts'
 
 /** Writes the files that package.json names into a folder, which is emptied first. */
@@ -33,9 +32,8 @@ export async function buildPackage(into: string, types: Types): Promise<void> {
   const page = join(root, 'packages', 'dashboard', 'dist', 'web')
   if (!existsSync(page)) throw new Error(`${page} is missing. Fix: npm run setup`)
   cpSync(page, join(into, 'dashboard', 'dist', 'web'), { recursive: true })
-  cpSync(join(root, 'config'), join(into, 'cli', 'dist', 'config'), { recursive: true })
+  cpSync(join(root, 'packages', 'cli', 'templates'), join(into, 'cli', 'dist', 'config'), { recursive: true })
   writeExampleApplications(join(into, 'examples'))
-  writeReference(join(into, 'reference'), types)
   writeLicenses(included, join(into, 'THIRD-PARTY-LICENSES.txt'))
 }
 

@@ -114,9 +114,9 @@ async function loadBroker(broker: Service, kafka: string, folder: string): Promi
     return all
   }
   const startsThread = async (work: () => Promise<unknown>) => {
-    const before = broker.workerThreads
+    const before = broker.eventLoops
     await work()
-    return broker.workerThreads.some(id => !before.includes(id))
+    return broker.eventLoops.some(id => !before.includes(id))
   }
 
   await using producer = new Producer(cluster, { maxRequestBytes: 4 * megabyte })

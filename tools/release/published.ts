@@ -12,7 +12,8 @@ export interface Manifest {
   private?: boolean
   bin?: Record<string, string>
   files?: string[]
-  exports?: Record<string, string | { source: string; types?: string; default: string }>
+  /** An entry with conditions is built into the package, and with `types` it gets declarations there. */
+  exports?: Record<string, string | { source: string; types?: string }>
   dependencies?: Record<string, string>
   optionalDependencies?: Record<string, string>
   peerDependencies?: Record<string, string>
@@ -96,6 +97,20 @@ export function withImported(folder: string, all: readonly Published[]): Publish
  */
 export function importName(folder: string, entry: string): string {
   return posix.join('vivarium', folder.replace(/-client$/, ''), entry)
+}
+
+/** The packages that users import. The other packages are parts of servers. */
+const libraryFolders = ['kafka-client', 'zookeeper-client', 'streams', 'testing', 'kafkajs']
+
+/** Lists the public entry points of the libraries, each with the name under which programs import it. */
+export function libraryEntries(): { name: string; library: Published; entry: Entry }[] {
+  return publishedPackages()
+    .filter(({ folder }) => libraryFolders.includes(folder))
+    .flatMap(library =>
+      library.entries
+        .filter(({ name, hasTypes }) => hasTypes && !name.startsWith('./internal'))
+        .map(entry => ({ name: importName(library.folder, entry.name), library, entry })),
+    )
 }
 
 /** Files that a program runs in other threads. They are named after that. */

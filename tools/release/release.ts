@@ -1,5 +1,5 @@
 // `npm run release`: builds everything that users can install, smoke-tests each artefact in an empty folder,
-// and puts the files into `release/`. docs/guides/releasing.md says what a maintainer does with them.
+// and puts the files into `release/`. tools/release/README.md says what a maintainer does with them.
 // `npm run release -- --untried` skips the smoke tests.
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -67,7 +67,7 @@ if (!process.argv.includes('--untried')) {
   })
 }
 console.log(`${into} has the release, and the branch ${branch} the built package (${commit.slice(0, 9)}).
-docs/guides/releasing.md says how to proceed.`)
+tools/release/README.md says how to proceed.`)
 
 /** The part of the changelog about this version. */
 function releaseNotes(): string {

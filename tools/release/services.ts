@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../packages/test-support/src/free-ports.ts'
 import { until } from '../../packages/test-support/src/until.ts'
@@ -45,15 +45,18 @@ export class Service {
     return until(whileRunning, () => `still not true: ${probe}\n${this.output}`, 120_000)
   }
 
-  /** The ids of the server's worker threads. */
-  get workerThreads(): string[] {
-    const tasks = `/proc/${this.#child.pid}/task`
-    return readdirSync(tasks).filter(id => {
+  /**
+   * The file descriptors of the server's event loops. Each worker thread has one. The threads' names would not
+   * tell, because Node 22 does not set them.
+   */
+  get eventLoops(): string[] {
+    const descriptors = `/proc/${this.#child.pid}/fd`
+    return readdirSync(descriptors).filter(descriptor => {
       try {
-        return readFileSync(join(tasks, id, 'comm'), 'utf8').startsWith('WorkerThread')
+        return readlinkSync(join(descriptors, descriptor)) === 'anon_inode:[eventpoll]'
       } catch (error) {
-        // The thread has exited since the listing.
-        if (['ENOENT', 'ESRCH'].includes((error as NodeJS.ErrnoException).code!)) return false
+        // The descriptor has been closed since the listing.
+        if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false
         throw error
       }
     })

@@ -5,6 +5,7 @@ export const systems = {
   servers: 'zookeeper-server/test/simulation',
   brokers: 'broker/test/simulation',
   operations: 'broker/test/simulation/operations',
+  stories: 'broker/test/simulation/stories',
   mirror: 'backup/test/mirror',
   clients: 'kafka-client/test/simulation',
   recipes: 'zookeeper-client/test/simulation',

@@ -27,7 +27,7 @@ const questions: Readonly<Record<string, RegExp>> = {
   'distributed lock': /zookeeper-client/,
   'commit offsets manually': /guides\/kafka-client/,
   'exactly once': /exactly-once/,
-  'count in windows': /streams/,
+  'count in windows': /streams|count-in-windows/,
   'replace testcontainers': /guides\/testing/,
   'switch from kafkajs': /coming-from-kafkajs/,
   'send alerts to Slack': /alerting/,
@@ -39,7 +39,7 @@ const questions: Readonly<Record<string, RegExp>> = {
   'restore a backup': /backup/,
   'undelete a topic': /undelete/,
   'disk is full': /disks/,
-  'rolling upgrade': /rolling-restarts|upgrading/,
+  'rolling upgrade': /upgrading/,
   'stop the cluster': /running/,
   'wipe the data': /running/,
   'change ports': /files-and-ports/,
@@ -105,12 +105,6 @@ describe('the site of the manual', { skip: withoutBrowser || withoutSite }, () =
       assert.ok(pages.has(`/api/vivarium/${library}.html`), `${library} has no API reference`)
   })
 
-  test('the address of a former page leads to its successor', async () => {
-    await using page = await openPage(browser, {})
-    await page.goto(`${site.url}docs/reference/changes.html`, { waitUntil: 'commit' })
-    await page.waitForURL(`${site.url}docs/guides/upgrading.html`)
-  })
-
   for (const [width, colorScheme] of [
     [1280, 'light'],
     [400, 'dark'],
@@ -125,7 +119,7 @@ describe('the site of the manual', { skip: withoutBrowser || withoutSite }, () =
       const paths = [
         'index',
         'docs/tutorials/monitoring',
-        'docs/concepts/monitoring',
+        'docs/concepts/logs-to-alerts',
         'api/vivarium/kafka/avro',
         'docs/no-such-page',
       ]

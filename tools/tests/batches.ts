@@ -11,6 +11,8 @@ const maxBatchFiles = 12
 const needsOwnProcess = [
   /^(before|after)(Each)?\(|^(const .*)?await /m,
   /\bprocess\.(?!platform|execPath|pid|kill|getuid)|\bglobalThis\b|\bregisterHooks\b|\bsetDefaultCA/,
+  // When such a mock ends, time goes backwards for the clocks of the other files, which then stall until it has caught up.
+  /\bmock\.method\(performance\b/,
 ]
 /** These packages, or the helpers of their tests, do the same. */
 const neverShared = /^packages.(cli|kafkajs|platform|testing)$/

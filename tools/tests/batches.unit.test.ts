@@ -17,7 +17,12 @@ test('every file is in exactly one batch, with files of its own package', () => 
 
 test('a file shares no process if it has top-level hooks or servers, or changes its process', () => {
   const isShared = (source: string) => batchesOf([fileIn('broker', 'a')], () => source)[0]!.isShared
-  for (const source of ['before(start)', 'const server = await start()', "  process.env.TZ = 'UTC'"])
+  for (const source of [
+    'before(start)',
+    'const server = await start()',
+    "  process.env.TZ = 'UTC'",
+    "t.mock.method(performance, 'now')",
+  ])
     assert.equal(isShared(source), false, source)
   assert.equal(isShared('  await using server = await start(process.execPath)'), true)
 })

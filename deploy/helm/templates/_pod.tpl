@@ -182,12 +182,9 @@ topologySpreadConstraints:
 {{- end }}
 {{- end }}
 
-{{/*
-The probes of a ZooKeeper server or a broker. /health responds while a server still loads its data. The argument is the
-number of seconds for which a new container is not ready in any case.
-*/}}
+{{/* The probes of a ZooKeeper server or a broker. /health responds while a server still loads its data. */}}
 {{- define "vivarium.serverProbes" -}}
-readinessProbe: { httpGet: { path: /ready, port: 8080 }, {{ with . }}initialDelaySeconds: {{ . }}, {{ end }}periodSeconds: 5, timeoutSeconds: 5 }
+readinessProbe: { httpGet: { path: /ready, port: 8080 }, periodSeconds: 5, timeoutSeconds: 5 }
 livenessProbe: { httpGet: { path: /health, port: 8080 }, initialDelaySeconds: 60, periodSeconds: 10, timeoutSeconds: 10, failureThreshold: 6 }
 {{- end }}
 

@@ -28,6 +28,9 @@ spec:
     - name: component
       expression: object.spec.template.metadata.labels['app.kubernetes.io/component']
   validations:
+    - expression: |-
+        oldObject == null || !oldObject.metadata.?labels[?'helm.sh/chart'].orValue('').matches('^vivarium-0[.][1-3][.]')
+      message: "This chart cannot upgrade a release of a chart before 0.4, whose Secrets could be pruned. Fix: upgrade to chart 0.6 first"
     - expression: oldObject != null || object.metadata.name == '{{ include "vivarium.prefix" . }}' + variables.component
       message: >-
         This change would start servers on empty volumes. Fix: keep plainNames and fullnameOverride as they were.

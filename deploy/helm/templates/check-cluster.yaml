@@ -12,6 +12,9 @@ Refuses installations and upgrades that would lose the data in the namespace, or
 {{- range (lookup "apps/v1" "StatefulSet" $namespace "").items }}
   {{- $annotations := .metadata.annotations | default dict }}
   {{- if and (eq (get $annotations "meta.helm.sh/release-name") $.Release.Name) (eq (get $annotations "vivarium/chart") $.Chart.Name) }}
+    {{- if regexMatch "^vivarium-0[.][1-3][.]" (get .metadata.labels "helm.sh/chart") }}
+      {{- fail "This chart cannot upgrade a release of a chart before 0.4, whose Secrets could be pruned. Fix: upgrade to chart 0.6 first" }}
+    {{- end }}
     {{- $component := get .metadata.labels "app.kubernetes.io/component" }}
     {{- if ne .metadata.name (include "vivarium.name" (list $ $component)) }}
       {{- fail (printf "This upgrade would rename %s, and start servers on empty volumes. Fix: keep plainNames and fullnameOverride as they were" .metadata.name) }}
@@ -41,7 +44,7 @@ Refuses installations and upgrades that would lose the data in the namespace, or
   {{- end }}
 
   {{- if and .Release.IsInstall (kindIs "invalid" .Values.plainNames) (has "data-zookeeper-0" $claims) }}
-    {{- fail "This namespace has the volume claims of the plain manifests, and this release would start empty servers beside them. Fix: set plainNames=true to take that cluster over, as docs/guides/kubernetes-manifests.md describes, or plainNames=false for a separate cluster" }}
+    {{- fail "This namespace has the volume claims of the plain manifests, and this release would start empty servers beside them. Fix: set plainNames=true to take that cluster over, as docs/guides/kubernetes.md describes, or plainNames=false for a separate cluster" }}
   {{- end }}
 
   {{- /*

@@ -34,9 +34,9 @@ rules:
     verbs: [get, patch]
   # They keep the Secrets and the state of the release. Kubernetes cannot restrict `create` to names.
   - { apiGroups: [""], resources: [configmaps{{ if or (include "vivarium.hasServers" .) (include "vivarium.generatedSecrets" .) }}, secrets{{ end }}], verbs: [create] }
-  - { apiGroups: [""], resources: [secrets], resourceNames: [{{ $prefix }}admin, {{ $prefix }}monitoring, {{ $prefix }}ensemble], verbs: [get, patch] }
+  - { apiGroups: [""], resources: [secrets], resourceNames: [{{ $prefix }}admin, {{ $prefix }}monitoring], verbs: [get] }
+  - { apiGroups: [""], resources: [secrets], resourceNames: [{{ $prefix }}ensemble], verbs: [get, patch] }
   - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $prefix }}release-state], verbs: [get, patch] }
-  - { apiGroups: [""], resources: [configmaps], resourceNames: [{{ $prefix }}provision, {{ $prefix }}completed-size], verbs: [get] }
   # They delete the Jobs of earlier revisions.
   - { apiGroups: [batch], resources: [jobs], verbs: [get, list, delete] }
 ---

@@ -1,4 +1,4 @@
-{{/* The Jobs that accompany each change. packages/cli/src/container/tasks/hooks.ts explains how they work together. */}}
+{{/* The Jobs that accompany each change. packages/container/src/tasks/hooks.ts explains how they work together. */}}
 
 {{- define "vivarium.revision" -}}
 {{ list .Values .Chart.Version | toJson | sha256sum | trunc 16 }}
@@ -46,7 +46,6 @@ chart: {{ quote .Chart.Name }}
 prefix: {{ include "vivarium.prefix" . | quote }}
 revision: {{ include "vivarium.revision" . | quote }}
 ensembleSize: {{ include "vivarium.ensembleSize" . }}
-image: {{ include "vivarium.image" . | quote }}
 brokers: {{ include "vivarium.hasBrokers" . | empty | ternary 0 .Values.broker.replicas }}
 minIsr: {{ include "vivarium.broker.minIsr" . }}
 protocol: {{ include "vivarium.protocol" . }}
@@ -87,12 +86,8 @@ env:
   {{- end }}
 {{- end }}
 
-{{/*
-Both names stand for the same task. Older images know only prepare-resize, and then only drain. That is enough for
-`helm upgrade`, which has checks of its own. Otherwise such an image must fail here, before anything is changed.
-*/}}
 {{- define "vivarium.resize.pod" -}}
-{{ include "vivarium.taskPod" (list . (ternary "prepare-release" "prepare-resize" .Release.IsInstall)) }}
+{{ include "vivarium.taskPod" (list . "prepare-release") }}
   {{- $zookeeper := list . "zookeeper" }}
   - { name: ZOOKEEPER_HOST, value: "{{ include "vivarium.name" $zookeeper }}-{ordinal}.{{ include "vivarium.domain" $zookeeper }}" }
   - { name: ZOOKEEPER_PORTS, value: "2888:3888:participant{{ if not (include "vivarium.tlsSecret" .) }};2181{{ end }}" }

@@ -7,7 +7,7 @@
 - { name: CLUSTER_NAME, value: {{ trimSuffix "-" . | quote }} }
 {{- end }}
 {{- if include "vivarium.hasRegistry" $root }}
-{{- $host := include ($root.Values.registry.tls | empty | ternary "vivarium.name" "vivarium.domain") (list $root "registry") }}
+{{- $host := include (include "vivarium.registry.hasTls" $root | empty | ternary "vivarium.name" "vivarium.domain") (list $root "registry") }}
 {{- /* The monitor needs no login to see that the registry responds. */}}
 {{- if and (include "vivarium.registry.asksForLogin" $root) (eq (last .) "dashboard") }}{{ $host = print "admin:{password}@" $host }}{{ end }}
 - { name: SCHEMA_REGISTRY, value: "{{ include "vivarium.registry.scheme" $root }}://{{ $host }}:8081" }

@@ -25,7 +25,7 @@ ssl.client.auth: required
 container:
   args: [broker]
   ports: [{ name: kafka, containerPort: 9092 }]
-  {{- include "vivarium.serverProbes" 0 | nindent 2 }}
+  {{- include "vivarium.serverProbes" . | nindent 2 }}
 env:
   - { name: KAFKA_LISTENERS, value: "INTERNAL://:9092" }
   - { name: KAFKA_ADVERTISED_LISTENERS, value: "INTERNAL://{{ include "vivarium.store.address" . }}" }

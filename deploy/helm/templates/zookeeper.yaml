@@ -5,7 +5,6 @@ secureClientPort: 2181
 client.certReload: true
 {{ include "vivarium.zookeeperStores" "ssl." }}
 sslQuorum: true
-ssl.quorum.clientHostnameVerification: true
 sslQuorumReloadCertFiles: true
 {{ include "vivarium.zookeeperStores" "ssl.quorum." }}
 {{- end }}
@@ -20,12 +19,7 @@ container:
   ports:
     - { name: client, containerPort: 2181 }
     - { name: http, containerPort: 8080 }
-  {{- /*
-  DNS caches keep a pod's old address for 30 s, and servers of release 0.1 do not tell the new pod whether they can reach
-  it. Without this delay, an update would replace the next server too soon, and client sessions could expire. The
-  delay includes 10 s for the new address to reach the DNS servers.
-  */}}
-  {{- include "vivarium.serverProbes" 40 | nindent 2 }}
+  {{- include "vivarium.serverProbes" . | nindent 2 }}
 env:
   - name: ZOO_SERVERS
     value: {{ include "vivarium.eachPod" (list . "zookeeper" .Values.zookeeper.replicas $member) | replace "," " " }}
@@ -34,7 +28,7 @@ env:
       {{- range $key, $value := mergeOverwrite (include "vivarium.zookeeper.settings" . | fromYaml) .Values.zookeeper.config }}
       {{ $key }}={{ regexReplaceAll ", +" (include "vivarium.settingValue" (list $key $value)) "," }}
       {{- end }}
-  {{- /* The first resize creates this Secret (packages/cli/src/container/tasks/resize-ensemble.ts). */}}
+  {{- /* The first resize creates this Secret (packages/container/src/tasks/resize-ensemble.ts). */}}
   - name: VIVARIUM_ENSEMBLE
     valueFrom: { secretKeyRef: { name: {{ include "vivarium.name" (list . "ensemble") }}, key: record, optional: true } }
   {{- if .Values.monitor.enabled }}

@@ -42,6 +42,8 @@ export {
   type RestorePlan,
   withRestorePlan,
 } from './restore/restore-plan.ts'
+export { rewindApplication } from './rewind/rewind.ts'
+export { type RewindPlan, withRewindPlan } from './rewind/rewind-plan.ts'
 export { pruneBackups } from './take/expire-backups.ts'
 export { type BackupOptions, takeBackup } from './take/take-backup.ts'
 export { compareWithCluster, type TopicComparison } from './verify/compare.ts'

@@ -3,4 +3,4 @@
  * runs, so the target of a restore may already have records of its own in them.
  */
 export const monitoringTopics =
-  /^((zookeeper|kafka)-(logs|metrics)|consumer-lag|alerts(-history)?|alert-silences|monitor-dlq|dashboard-audit|vivarium-canary)$/
+  /^((zookeeper|kafka)-(logs|metrics)|zookeeper-clients|consumer-lag|alerts(-history|-raised)?|alert-silences|monitor-dlq|dashboard-audit|vivarium-canary)$/

@@ -21,8 +21,8 @@ function limitWrites(on: Stage): { remaining: number } {
   for (const method of ['create', 'setData', 'setAcl', 'multi', 'delete'] as const) {
     const call = on.zk[method].bind(on.zk) as (...args: unknown[]) => Promise<never>
     on.zk[method] = async (...args: unknown[]) => {
-      // The lock of a killed process disappears with its session.
-      if (!String(args[0]).includes('backup_lock')) count()
+      // The ephemeral znodes of a killed process disappear with its session.
+      if (!/backup_lock|min-epoch/.test(String(args[0]))) count()
       return call(...args)
     }
   }

@@ -6,7 +6,7 @@ import { create, write } from '../../test-support/src/simulation/stage-topic.ts'
 import { audit, createBank, startBookkeeper, teller } from './bank.ts'
 import { beforeRequests, restored } from './support.ts'
 
-/** `SCALE=full` runs the sizes of benchmarks/operations.md. */
+/** `SCALE=full` runs 1,000 active partitions and 720 hourly backups. */
 const isFull = process.env.SCALE === 'full'
 const hourMs = 3_600_000
 

@@ -9,9 +9,11 @@ export {
   noMirror,
   readMirrorRecord,
 } from './extensions/mirror/mirror-record.ts'
-export { CommittedOffsets } from './groups/committed-offsets.ts'
+export { appliesTo, CommittedOffsets } from './groups/committed-offsets.ts'
+export { replayOffset } from './groups/offset-record.ts'
 export { ProgressOfPartition, shareKey } from './groups/share/state/progress-of-partition.ts'
 export type { StateBatch } from './groups/share/state/share-progress.ts'
+export { retainsFromArrival } from './metadata/cluster-features.ts'
 export { ProtocolVersion } from './metadata/protocol-version.ts'
 export { topicConfigProblem } from './metadata/topic-configs.ts'
 export { defaultEntity, readClusterId, sanitized, ZnodeError } from './metadata/zookeeper-layout.ts'

@@ -1,4 +1,5 @@
 import { isMainThread, parentPort, workerData } from 'node:worker_threads'
+import { runIfLogThread, ServedLog } from '@vivarium/log-feed'
 import {
   compactInThreads,
   inspectInThread,
@@ -29,9 +30,7 @@ import {
   openAppenders,
   renewCertificates,
   restrictionFlags,
-  runIfLogThread,
   runUntilSignal,
-  ServedLog,
   setStartLevels,
   unsupportedVariableNotes,
   warnIfQuiet,

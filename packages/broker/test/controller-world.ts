@@ -49,6 +49,7 @@ export class World {
         imbalancePercentage: 10,
         interBrokerListener: 'PLAINTEXT',
       },
+      newProducerIdGap: () => 1_000_000,
       newTopicId: () => `topic-id-${++id}`.padEnd(22, 'A'),
       note: message => this.notes.push(message),
     })

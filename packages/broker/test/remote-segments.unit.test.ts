@@ -124,8 +124,9 @@ test('retention counts segments on the disk and in remote storage once', () => {
 })
 
 test('old records expire, and a log begins where remote storage does', () => {
-  const old = { maxTimestampMs: nowMs - 9 * day }
-  const remote = remoteLog(segment('0-9@1', old), '10-19@1', segment('20-29@1', old))
+  const old = { maxTimestampMs: nowMs - 9 * day, createdMs: nowMs - 8 * day }
+  const imported = segment('10-19@1', { maxTimestampMs: nowMs - 30 * day })
+  const remote = remoteLog(segment('0-9@1', old), imported, segment('20-29@1', old))
   const log = localLog({ 1: 0 }, [30])
   assert.equal(startAfterExpiry(log, remote, { ...noLimits, retentionMs: 2 * day }, nowMs), 10)
   assert.equal(startAfterExpiry(log, remote, noLimits, nowMs), 0)

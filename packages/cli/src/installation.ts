@@ -8,6 +8,7 @@ import { isWindows } from '@vivarium/platform/internal'
 // clone runs the sources (.ts), or bundles (.mjs) that are at the same directory depth as the sources.
 const kind = isSea() ? 'executable' : import.meta.url.endsWith('.js') ? 'package' : 'clone'
 const clone = kind === 'clone' ? fileURLToPath(new URL('../../../', import.meta.url)) : ''
+// Users put secrets into a clone's config/, so builds ship the pristine copies in templates/ instead.
 const configFolder =
   kind === 'clone' ? join(clone, 'config') : kind === 'package' ? join(import.meta.dirname, 'config') : ''
 
@@ -38,6 +39,14 @@ export const defaultConfigDirectory: string = kind === 'clone' ? configFolder : 
  */
 export const installedAlertsFile: string =
   kind === 'executable' ? resolve('alerts.json') : join(configFolder, 'alerts.json')
+
+/** The manual, whose pages messages name as `docs/…`. The single executable does not contain it. */
+export const manualDirectory: string | null =
+  kind === 'clone'
+    ? join(clone, 'docs')
+    : kind === 'package'
+      ? join(import.meta.dirname, '..', '..', '..', 'docs')
+      : null
 
 /** The dashboard's built web app. Packages and the single executable always contain it. */
 export const dashboardPage: string | null =

@@ -3,14 +3,17 @@ import { bypassProxy, guardAgainstLostWakeups } from '@vivarium/platform/interna
 import { commands, findCommand } from './commands/index.ts'
 import { respelled } from './commands/other-spellings.ts'
 import type { CommandIo } from './io.ts'
+import { openStandardInput } from './standard-input.ts'
 import { version } from './version.ts'
 
 let endsWithReader = false
+let stdin: NodeJS.ReadableStream | undefined
 
 const io: CommandIo = {
   // Few commands read it, and opening it takes time.
   get stdin() {
-    return process.stdin
+    stdin ??= openStandardInput()
+    return stdin
   },
   stdout: process.stdout,
   stderr: process.stderr,
@@ -26,7 +29,11 @@ const io: CommandIo = {
 for (const stream of [process.stdout, process.stderr])
   stream.on('error', (error: NodeJS.ErrnoException) => {
     // Windows reports a closed pipe as EOF, and a pipe that is a socket may be reset.
-    if (!['EPIPE', 'EOF', 'ECONNRESET'].includes(error.code ?? '')) throw error
+    if (!['EPIPE', 'EOF', 'ECONNRESET'].includes(error.code ?? '')) {
+      if (stream === process.stderr) throw error
+      process.stderr.write(`Cannot write to standard output: ${error.message}\n`)
+      process.exit(1)
+    }
     if (endsWithReader && stream === process.stdout) process.exit(0)
   })
 

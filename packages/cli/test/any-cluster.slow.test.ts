@@ -159,7 +159,7 @@ test('every tool prints JSON on request', async () => {
   assert.equal((await zk('create', '/greeting', 'hello')).path, '/greeting')
   const { data, stat } = await zk('get', '/greeting')
   assert.deepEqual([data, stat.version], ['hello', 0])
-  assert.deepEqual((await zk('ls', '/brokers')).children, ['ids', 'seqid', 'topics'])
+  assert.deepEqual((await zk('ls', '/brokers')).children, ['generations', 'ids', 'seqid', 'topics'])
 })
 
 test('every shell gets a script that names the tools', async () => {

@@ -64,6 +64,8 @@ async function run(line: string, isTty = false) {
   const words = command!.split(' ').map(word => (word in files ? join(cluster.folder, word) : word))
   const [name = '', ...argv] = respelled(words)
   if (name === 'zk') argv.push('--cluster', 'local')
+  if (name === 'zk' && ['history', 'restore'].includes(argv[0]!))
+    argv.push('--data-dir', join(cluster.folder, 'server-1'))
   if (name === 'alerts') argv.push('--data', cluster.folder)
   const isShortName = findCommand(name)!.aliases.includes(name)
   const result = await runCommand(name, argv, echoed ?? files[file!], { isShortName, isTty })
@@ -115,7 +117,7 @@ const outcomes: Record<string, [expected: RegExp, check?: string]> = {
   'find the group that is behind': [/LAG +TOPICS\nbilling +Empty +0 +0 +orders\n/],
   'see the lag of each partition': [/billing +orders +\d +(\d) +\1 +0 /],
   'read everything again': [/billing +Empty +0 +7 /, 'groups list --wide'],
-  'rewind by two hours': [/at or after [\d-]+ [\d:]+ [+-]\d\d:\d\d \(.*billing +orders +\d +0/s],
+  'rewind a consumer by two hours': [/at or after [\d-]+ [\d:]+ [+-]\d\d:\d\d \(.*billing +orders +\d +0/s],
   'register a schema': [/^Registered AVRO schema 1 for payments-value/],
   'list schemas, and show one': [/payments-value +AVRO +1 +1 +BACKWARD.*"name": "Payment"/s],
   'set the compatibility': [/^FULL\n$/, 'schemas compatibility payments-value'],
@@ -133,17 +135,30 @@ const outcomes: Record<string, [expected: RegExp, check?: string]> = {
   'list and read znodes': [/^\[0, 1, 2\]\n.*"endpoints"/],
 }
 
-test('each of the thirty jobs in the manual works as it is written there', async t => {
+/** These jobs go back to a time before this cluster existed, so their last command must refuse for that reason. */
+const refusals: Record<string, RegExp> = {
+  '[rewind a stream application](streams.md#replay-a-day) with its state': /has no backup from before/,
+  'undo a change or a deletion of znodes': /The history reaches back only to/,
+}
+
+test('each job in the manual works as it is written there', async t => {
   const rows = [...read('docs/guides/how-do-i.md').matchAll(/^\| (.*?) \| `(.*)` \|/gm)]
   assert.deepEqual(
-    rows.map(([, job]) => job),
-    Object.keys(outcomes),
+    rows.map(([, job]) => job).toSorted(),
+    Object.keys({ ...outcomes, ...refusals }).toSorted(),
   )
+  const backups = join(cluster.folder, 'backups')
+  await succeeds(`backup ${backups}`)
+  await succeeds('zk create /app blue')
   for (const [, job, commands] of rows)
     await t.test(job, async () => {
-      const [expected, check] = outcomes[job!]!
+      const lines = commands!.replace('/mnt/backups', backups).split('`, `')
+      const refusal = refusals[job!]
+      if (refusal !== undefined) await fails(lines.pop()!, refusal)
       let text = ''
-      for (const line of commands!.split('`, `')) text += await succeeds(line)
+      for (const line of lines) text += await succeeds(line)
+      if (refusal !== undefined) return
+      const [expected, check] = outcomes[job!]!
       if (check === undefined) assert.match(text, expected)
       else await eventually(check, expected)
     })
@@ -175,7 +190,8 @@ test('a pattern changes no system topic unless the user asks for it, and a name 
   assert.deepEqual(await affected('topics truncate a.b,nothing'), ['a.b'])
   await succeeds('topics delete a.b')
   await eventually('topics delete a.b --dry-run', /'a\.b' does not exist/)
-  assert.deepEqual(await affected('topics delete a-.'), ['a-b'])
+  await fails('topics delete a-.', /'a-\.' does not exist/)
+  assert.deepEqual(await affected('topics delete a-.+'), ['a-b'])
 })
 
 test('several changes of several topics take one command, and an impossible change is refused first', async () => {

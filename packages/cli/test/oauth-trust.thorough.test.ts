@@ -61,6 +61,7 @@ test('brokers, tools and the monitor trust the store in their JAAS options, and 
     `listener.name.trusting.oauthbearer.sasl.jaas.config=${module} clientId="broker" clientSecret="b" ${trusting(companyStore)};`,
     ...provider.brokerSettings,
     'listener.name.bare.sasl.oauthbearer.expected.audience=',
+    'listener.name.bare.sasl.oauthbearer.allow.unverified.audience=true',
   ])
   const logIn = async (listener: string, security: object) => {
     const { host, port } = cluster.brokers.get(0)!.metadata.broker(0, listener)!
@@ -72,14 +73,14 @@ test('brokers, tools and the monitor trust the store in their JAAS options, and 
   await logIn('TRUSTING', await clientSecurity(properties))
   const written = JSON.stringify(await kafkaSettings(properties))
   await logIn('TRUSTING', monitorSecurity(kafkaClient.parse(JSON.parse(written))))
-  await assert.rejects(logIn('BARE', await clientSecurity(properties)), /keys cannot be fetched/)
+  // A refusal would end Java's clients. They retry if the connection just closes.
+  await assert.rejects(logIn('BARE', { ...(await clientSecurity(properties)), retryForMs: 0 }), {
+    isRetriable: true,
+  })
   assert.match(
     cluster.log(),
     /WARN Cannot fetch .* not trusted \(unable to verify.*ssl\.truststore\.location/,
   )
-  assert.deepEqual(cluster.log().match(/WARN Listener \w+ accepts tokens/g), [
-    'WARN Listener BARE accepts tokens',
-  ])
   await assert.rejects(askHttp(`${provider.url}/keys`, { timeoutMs: 30_000 }), /unable to verify/)
 })
 
@@ -115,6 +116,15 @@ test('the JVM’s trust store adds to the default CAs, and only a JAAS option re
   await assert.rejects(ask(provider.url, storeOf(otherStore)), /not trusted/)
 })
 
+test('the JVM’s flag for revocation checks is refused for an https provider', async () => {
+  const read = (value: string) => {
+    const flags = new Map([['com.sun.net.ssl.checkRevocation', { value, where: 'KAFKA_OPTS' }]])
+    return readProviderTls(provider.url, { options: undefined, where: 'test' }, flags, nodeDisk.readFile)
+  }
+  await assert.rejects(read('true'), /KAFKA_OPTS.*revoked certificates would be trusted/)
+  assert.deepEqual(await read('false'), { tls: {}, warnings: [] })
+})
+
 test('a provider that demands a certificate gets that of the key store in the JAAS options', async () => {
   using strict = await OAuthProvider.start({}, { key, cert, ca: company.certificate, requestCert: true })
   const own = { 'keystore.location': await file('own.pem', key + cert), 'keystore.type': 'PEM' }
@@ -144,11 +154,15 @@ test('doctor names a missing audience or issuer, and a store that cannot be read
       `sasl.oauthbearer.expected.${claim}`,
       `sasl.oauthbearer.allow.unverified.${claim}`,
     ]
-    assert.match(await findings(), new RegExp(`^warning Listener LOGIN accepts .*${expected}`, 'm'))
-    assert.match(await findings(`${allow}=false`), new RegExp(`^problem .*requires ${expected}`))
+    assert.match(await findings(), new RegExp(`^problem ${expected} is missing, so the listener LOGIN`, 'm'))
     for (const line of [`${expected}=kafka`, `listener.name.login.${expected}=kafka`, `${allow}=true`])
       assert.doesNotMatch(await findings(line), new RegExp(claim))
   }
   const missing = `listener.name.login.oauthbearer.sasl.jaas.config=${module} ${trusting('missing.pem')};`
-  assert.match(await findings(missing), /^problem .*JAAS option ssl\.truststore\.location.*does not exist/)
+  assert.match(await findings(missing), /^problem .*JAAS option ssl\.truststore\.location.*does not exist/m)
+  const validator = 'listener.name.login.oauthbearer.sasl.oauthbearer.jwt.validator.class'
+  const all = await findings(`${validator}=com.example.Scopes`)
+  assert.match(all, /^problem .*validator\.class=com.*\nproblem .*audience.*\nproblem .*issuer/)
+  const apaches = 'org.apache.kafka.common.security.oauthbearer.BrokerJwtValidator'
+  assert.doesNotMatch(await findings(`${validator}=${apaches}`), /^problem .*validator/m)
 })

@@ -14,7 +14,9 @@ import { serverMode } from '../src/commands/up/probe.ts'
 import { serverTls } from '../src/commands/up/running-cluster.ts'
 import { readClusterFile } from '../src/local-cluster/cluster-file.ts'
 
-const vivarium = fileURLToPath(new URL('../../../bin/vivarium', import.meta.url))
+/** The scenario `oldest-node` sets this variable to the commands of an installed package. */
+export const commandFolder = process.env.COMMANDS ?? fileURLToPath(new URL('../../../bin', import.meta.url))
+const vivarium = join(commandFolder, 'vivarium')
 
 /** Only ends a test that hangs. */
 const timeoutMs = 180_000

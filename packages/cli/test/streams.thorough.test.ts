@@ -30,12 +30,14 @@ test('`vivarium streams` lists applications with their tasks, lag and watermarks
   site
     .stream(clicks)
     .groupByKey()
-    .window(tumbling('1h'))
+    .window(tumbling('1h', { grace: 0 }))
     .count('total')
     .toStream()
     .keyBy((_, { key }) => key)
     .to(topic('counts', { value: int64 }))
   await using running = await site.start({
+    // These brokers are too few for __transaction_state.
+    guarantee: 'at-least-once',
     bootstrapServers: servers.bootstrap,
     state: 'memory',
     queries: {},

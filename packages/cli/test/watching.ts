@@ -12,17 +12,21 @@ export async function startWatching(parts: AsyncDisposableStack, args: readonly 
     : new ServerProcess(process.execPath, [...sourceFlags, main, 'watch', ...args])
   const stop = () => child.stop('SIGTERM')
   parts.defer(stop)
-  const origin = await until(
+  const url = await until(
     () => {
       if (child.hasExited) throw new Error(child.output)
-      return /The dashboard is at (\S+)\/\n/.exec(child.output)?.[1]
+      return /The dashboard is at (\S+)\n/.exec(child.output)?.[1]
     },
     () => child.output,
   )
+  const { origin, searchParams } = new URL(url)
+  const token = searchParams.get('token')
+  /** The headers that open the dashboard. */
+  const headers: Record<string, string> = token === null ? {} : { authorization: `Bearer ${token}` }
   /** The first event of the dashboard's live stream. */
   const live = async () => {
     let text = ''
-    for await (const chunk of (await fetch(`${origin}/api/live`)).body!.pipeThrough(
+    for await (const chunk of (await fetch(`${origin}/api/live`, { headers })).body!.pipeThrough(
       new TextDecoderStream(),
     )) {
       text += chunk
@@ -35,5 +39,5 @@ export async function startWatching(parts: AsyncDisposableStack, args: readonly 
       (await live().catch(error => assert.fail(`${error.message}\n${child.output}`))).lastDataMs !== null,
     () => child.output,
   )
-  return { origin, live, stop, output: () => child.output }
+  return { origin, token, headers, live, stop, output: () => child.output }
 }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AccessView, Acl } from '../src/api/access.ts'
-import { aclsFor, mayDo, sentencesOf } from '../src/web/access-words.ts'
+import { aclList, newAcls } from '../src/api/access.ts'
+import { aclsFor, grantProblem, mayDo, principalOf, sentencesOf } from '../src/web/access-words.ts'
 
 const anna = 'User:anna'
 const acl = (change: Partial<Acl>): Acl => ({
@@ -63,4 +64,34 @@ test('the ACLs suggested for a stream application cover its input and internal t
     for (const operation of ['READ', 'WRITE'] as const) assert.ok(ask(granted, operation, topic).isAllowed)
   assert.ok(ask(granted, 'CREATE', 'totals-counts-changelog').isAllowed)
   assert.ok(!ask(granted, 'READ', 'salaries').isAllowed)
+})
+
+test('a grant takes lists and stray spaces, and refuses names that no client can match', () => {
+  const grant = (topic: string, user = 'dave ') => ({ principal: principalOf(user), topic, id: '' })
+  assert.deepEqual(
+    aclsFor('producer', grant('customers, orders ,shop-*')).map(
+      acl => `${acl.principal} ${acl.resourceName}`,
+    ),
+    ['User:dave customers', 'User:dave orders', 'User:dave shop-'],
+  )
+  for (const user of ['CN=dave,O=shop', 'spiffe://shop/web', 'user: dave', '*'])
+    assert.equal(grantProblem(grant('*', user)), null, user)
+  assert.equal(principalOf('spiffe://shop/web'), 'User:spiffe://shop/web')
+  for (const wrong of [grant('*-logs'), grant('a b'), grant('orders', 'ann,bob'), grant('orders', 'team-*')])
+    assert.notEqual(grantProblem(wrong), null, JSON.stringify(wrong))
+  const [acl] = aclsFor('producer', grant('orders'))
+  const wrongs = [
+    { resourceName: 'orders ' },
+    { resourceName: 'a,b' },
+    { resourceName: '*-logs' },
+    { principal: 'User:dave ' },
+  ]
+  for (const wrong of wrongs) {
+    const acls = [{ ...acl, ...wrong }]
+    assert.deepEqual(
+      [newAcls.safeParse({ acls }).success, aclList.safeParse({ acls }).success],
+      [false, true],
+    )
+  }
+  assert.ok(newAcls.safeParse({ acls: [acl] }).success)
 })

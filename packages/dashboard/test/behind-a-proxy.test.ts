@@ -20,7 +20,10 @@ async function start(t: TestContext, settings: object, people?: object) {
   const address = `127.0.0.1:${await freePort()}`
   const cluster = { cluster: 'shop', bootstrapServers: [address], servers: [{ name: 'server-1', address }] }
   if (people !== undefined) await writeFile(peopleFile, JSON.stringify(people))
-  await writeFile(file, JSON.stringify({ ...cluster, port: 0, ...(people && { peopleFile }), ...settings }))
+  await writeFile(
+    file,
+    JSON.stringify({ ...cluster, port: 0, asksForToken: false, ...(people && { peopleFile }), ...settings }),
+  )
   const warnings: string[] = []
   const log = { ...silentLog, warn: (text: string) => void warnings.push(text), named: () => log }
   const world = { clock: nodeClock, disk: nodeDisk, network: nodeNetwork, random: nodeRandom, log }

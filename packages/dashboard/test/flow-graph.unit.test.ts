@@ -76,7 +76,10 @@ test('the rate of a group is the advance of its committed offsets, once they wer
   const readRates = new ReadRates()
   const rateAt = (seconds: number, offset: number) => {
     const committed = [{ topic: 't', partition: 0, offset }]
-    return readRates.add({ groups: [{ id: 'g', committed }], problems: [] }, seconds * 1000)('g', committed)
+    return readRates.add({ groups: [{ id: 'g', committed, topics: ['t'] }], problems: [] }, seconds * 1000)(
+      'g',
+      committed,
+    )
   }
   const seen = [
     rateAt(0, 0),

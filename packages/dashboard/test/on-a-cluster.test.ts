@@ -5,7 +5,7 @@ import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { type ListOffsetsRequest, listOffsets } from '@vivarium/kafka-protocol'
 import { ActivityReader } from '@vivarium/monitor/internal/client'
 import { silentLog } from '@vivarium/platform'
-import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
+import { nodeClock, nodeDisk, nodeNetwork } from '@vivarium/platform/node'
 import { Schemas } from '@vivarium/registry/internal/codecs'
 import { app, text, topic } from '@vivarium/streams'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
@@ -38,6 +38,7 @@ import { Topics } from '../src/server/topics/topics.ts'
 import { TopicUsage } from '../src/server/topics/usage.ts'
 import { openToAll } from '../src/server/users/permissions.ts'
 import { ZnodeAudit } from '../src/server/znodes/znode-audit.ts'
+import { ZnodeHistory } from '../src/server/znodes/znode-history.ts'
 import { Znodes } from '../src/server/znodes/znodes.ts'
 
 let brokers: InspectableCluster
@@ -86,6 +87,7 @@ before(async () => {
     brokers: new Brokers(cluster, new Topics(cluster)),
     access: new Access(cluster),
     moves,
+    znodeHistory: new ZnodeHistory(nodeDisk, undefined, { connect: brokers.zooKeeperConnect }),
     connectors: null,
     audit: null,
   }
@@ -424,23 +426,68 @@ test('a znode that the session may not read does not hide its siblings', async (
   )
 })
 
+const openAcl = [{ scheme: 'world', id: 'anyone', permissions: 'cdrwa' }]
+
+test('a copy of znodes has their ACLs and sequence counters', async () => {
+  const acl = [{ scheme: 'world', id: 'anyone', permissions: 'r' }]
+  const znodes = [
+    { path: '/app', acl, sequence: 7 },
+    { path: '/app/qn-0000000005', text: 'job', acl },
+  ]
+  await ask('POST', '/znodes/import', { znodes })
+  const exported = await (await api.request('/znodes/export?path=/app')).text()
+  assert.deepEqual(
+    exported
+      .trim()
+      .split('\n')
+      .map(line => JSON.parse(line)),
+    znodes,
+  )
+  // An export of 0.6 has neither, but the names tell where a queue must continue.
+  await ask('POST', '/znodes/import', { znodes: [{ path: '/queue' }, { path: '/queue/qn-0000000005' }] })
+  assert.match(await (await api.request('/znodes/export?path=/queue')).text(), /"sequence":6/)
+})
+
+test('znodes that cannot be copied faithfully are refused before anything is written', async () => {
+  const only = (scheme: string, id: string, permissions = 'cdrwa') => [{ scheme, id, permissions }]
+  const readOnly = only('world', 'anyone', 'r')
+  const prepared = [
+    { path: '/public' },
+    { path: '/sealed', acl: readOnly },
+    { path: '/secret', acl: only('ip', '192.0.2.1') },
+  ]
+  await ask('POST', '/znodes/import', { znodes: prepared })
+  for (const [copy, problem] of [
+    [{ path: '/first/a', acl: only('digest', 'anna:x') }, /without the password hashes/],
+    [{ path: '/first/a', acl: only('unknown', 'anna') }, /does not accept/],
+    [{ path: '/first/a', sequence: 2_000_000 }, /too many children/],
+    [{ path: '/sealed/a' }, /may not be written/],
+    [{ path: '/public', text: 'password', acl: readOnly }, /exists with another ACL/],
+  ] as const) {
+    const body = { znodes: [{ path: '/first' }, copy], replaces: true }
+    assert.match(JSON.stringify(await ask('POST', '/znodes/import', body, 409)), problem)
+    await ask('GET', '/znodes?path=/first', undefined, 404)
+  }
+  await ask('GET', '/znodes/export?path=/secret', undefined, 403)
+})
+
 test('a tree is exported and imported, and existing znodes are replaced only on request', async () => {
   for (const path of ['/old', '/old/a']) await ask('POST', '/znodes', { path, data: `at ${path}` }, 201)
   const response = await api.request('/znodes/export?path=/old')
   const lines = (await response.text()).trim().split('\n')
   const znodes = lines.map(line => JSON.parse(line))
   assert.deepEqual(znodes, [
-    { path: '/old', text: 'at /old' },
-    { path: '/old/a', text: 'at /old/a' },
+    { path: '/old', text: 'at /old', acl: openAcl, sequence: 1 },
+    { path: '/old/a', text: 'at /old/a', acl: openAcl },
   ])
   await ask('DELETE', '/znodes?path=/old/a')
   await ask('PUT', '/znodes', { path: '/old', data: 'new', version: 0 })
-  const result = { created: 1, replaced: 0, kept: 1 }
+  const result = { created: 1, replaced: 0, kept: 1, withoutAcl: 0 }
   assert.deepEqual(await ask('POST', '/znodes/import', { znodes, isPreview: true }), result)
   await ask('GET', '/znodes?path=/old/a', undefined, 404)
   assert.deepEqual(await ask('POST', '/znodes/import', { znodes }), result)
   assert.deepEqual((await ask<{ data: unknown }>('GET', '/znodes?path=/old')).data, { text: 'new' })
-  const replaced = { created: 0, replaced: 2, kept: 0 }
+  const replaced = { created: 0, replaced: 2, kept: 0, withoutAcl: 0 }
   assert.deepEqual(await ask('POST', '/znodes/import', { znodes, replaces: true }), replaced)
   assert.deepEqual((await ask<{ data: unknown }>('GET', '/znodes?path=/old')).data, { text: 'at /old' })
 })
@@ -455,7 +502,7 @@ test('the preview of an import asks for many znodes at once, and counts what the
     return exists.apply(this, args).finally(() => requests.open--)
   }
   t.mock.method(ZooKeeper.prototype, 'exists', counting)
-  const result = { created: 49, replaced: 0, kept: 1 }
+  const result = { created: 49, replaced: 0, kept: 1, withoutAcl: 49 }
   assert.deepEqual(await ask('POST', '/znodes/import', { znodes, isPreview: true }), result)
   assert.ok(requests.peak >= 10, `at most ${requests.peak} at once`)
   assert.deepEqual(await ask('POST', '/znodes/import', { znodes }), result)
@@ -479,6 +526,8 @@ test('a stream application is shown with its steps, and with the instance of eac
     .groupByKey()
     .count('per-page')
   await using running = await site.start({
+    // These brokers are too few for __transaction_state.
+    guarantee: 'at-least-once',
     bootstrapServers: brokers.bootstrap,
     state: 'memory',
     queries: {},

@@ -16,7 +16,10 @@ test('the dashboard shows the znodes of an ensemble that requires TLS and a logi
   const file = join(folder, 'dashboard.json')
   const ask = async (zookeeper: unknown, at: string) => {
     const servers = [{ name: 'server-1', address: at }]
-    await writeFile(file, JSON.stringify({ port: 0, servers, bootstrapServers: ['127.0.0.1:1'], zookeeper }))
+    await writeFile(
+      file,
+      JSON.stringify({ port: 0, asksForToken: false, servers, bootstrapServers: ['127.0.0.1:1'], zookeeper }),
+    )
     const dashboard = new Dashboard(await readConfig(nodeDisk, file), world)
     try {
       const response = await fetch(`http://127.0.0.1:${await dashboard.start()}/api/znodes?path=/`)

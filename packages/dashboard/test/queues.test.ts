@@ -21,7 +21,15 @@ test('the dashboard shows the progress of a share group, and can reset it', asyn
     assert.deepEqual([state, members.map(({ clientId }) => clientId)], ['Stable', ['postman']])
     // A member that is busy for some seconds gives up its partitions, so the reader is checked below.
     const [{ oldestMs, reader: _, ...place }] = partitions as [(typeof partitions)[number]]
-    assert.deepEqual(place, { topic: 'mails', partition: 0, committed: 0, end: 3 })
+    assert.deepEqual(place, {
+      topic: 'mails',
+      partition: 0,
+      committed: 0,
+      position: 0,
+      lag: 3,
+      unknown: 0,
+      end: 3,
+    })
     assert.ok(oldestMs !== null && oldestMs <= Date.now())
     assert.deepEqual(givenUp, { mostAttempts: 5, topic: 'dlq.mails', letters: 0 })
     accept()

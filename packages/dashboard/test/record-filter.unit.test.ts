@@ -97,6 +97,20 @@ test('an optional Avro field is compared like any other', () => {
     assert.ok(new Filter(search).matches(record), search)
 })
 
+test('a search without matches says how it was read, if its user may have meant something else', () => {
+  const hintOf = (search: string) => {
+    const filter = new Filter(search)
+    assert.ok(!filter.matches(withValue('{"city":"New York","amount":2}')), search)
+    return filter.hint
+  }
+  assert.match(hintOf('city = New York')!, /^Searched for city="New" and the text "York"\./)
+  assert.match(hintOf('city="new york"')!, /^A record has city="New York"\. .* must match in case/)
+  for (const search of ["'New York'", 'city:York', 'New*', 'York OR Rome', 'city="New York" AND amount=2'])
+    assert.match(hintOf(search)!, /^Searched for /, search)
+  for (const search of ['Rome', 'old town', 'city=Rome amount=2', 'amount > 2'])
+    assert.equal(hintOf(search), null)
+})
+
 test('a filter that probably does not do what the user intended produces a notice', () => {
   const noticeOf = (search: string) => {
     const filter = new Filter(search)

@@ -15,10 +15,11 @@ import {
 import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
+import { Schemas } from '@vivarium/registry/internal/codecs'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import { longTimeouts } from '../../test-support/src/long-timeouts.ts'
 import { until } from '../../test-support/src/until.ts'
-import type { RecordEvent, RecordView, TransferView } from '../src/api/records.ts'
+import { type RecordEvent, type RecordView, recordQuery, type TransferView } from '../src/api/records.ts'
 import { sources } from '../src/server/live/monitor-topics.ts'
 import { Copier } from '../src/server/records/copier.ts'
 import { loadFormats } from '../src/server/records/formats.ts'
@@ -548,7 +549,8 @@ test('a replay resumes at the given offsets, and a failed replay reports where t
   })
   assert.deepEqual((await replay('resuming', { where: { only: '0:0', search: 'absent' } })).skipped, {})
   await producer.send([{ topic: 'resuming', value: 'without an origin' }])
-  assert.deepEqual((await replay('resuming', { resumeAt })).resume!.resumeAt, resumeAt)
+  const atFailure = [{ partition: 0, offset: 3 }]
+  assert.deepEqual((await replay('resuming', { resumeAt: atFailure })).resume!.resumeAt, atFailure)
 })
 
 test('selected records are copied in the given order, and nothing is copied if one of the offsets does not exist', async () => {
@@ -575,7 +577,7 @@ test('an import that fails says how many records it has written, and a preview w
   )
   assert.match(
     (await post<TransferView>('/topics/partial/import', file, 400)).error!,
-    /\(2000 records were imported before\)$/,
+    /\(2000 records were imported before\)\. To go on, import the file again from line 2001\.$/,
   )
   assert.equal(linesOf(await get('/topics/partial/export')).length, 2_000)
   await ended('partial')
@@ -583,5 +585,164 @@ test('an import that fails says how many records it has written, and a preview w
   assert.deepEqual(
     all.map(one => `${one.kind} ${one.state} ${one.share} ${one.targets}`),
     ['import failed 1 partial', 'export done 1 '],
+  )
+})
+
+test('the order of the browser is that of a sort of all records, and the scan stays bounded', async () => {
+  const base = Date.now() - 86_400_000
+  // Partition 0 is old and dense, partition 1 is recent, and the others are sparse.
+  const partitionOf = (n: number) => (n % 37 === 0 ? 2 : n % 501 === 0 ? 3 : n < 12_000 ? 0 : 1)
+  const all = times(20_000, n => ({
+    partition: partitionOf(n),
+    value: `{"n":${n},"rare":${n % 29 === 0}}`,
+    timestampMs: base + n,
+  }))
+  await topicWith('sorted', all, 5)
+  for (const from of ['oldest', 'newest'])
+    for (const search of ['', 'rare=true', 'n >= 9000 && n < 15000'])
+      for (const range of [{}, { start: base + 11_950 }, { end: base + 12_050 }] as {
+        start?: number
+        end?: number
+      }[]) {
+        const matches = all.filter(({ timestampMs }, n) => {
+          const isMatch = search === '' || (search === 'rare=true' ? n % 29 === 0 : n >= 9000 && n < 15000)
+          return (
+            isMatch &&
+            timestampMs >= (range.start ?? 0) &&
+            timestampMs < (range.end ?? Number.POSITIVE_INFINITY)
+          )
+        })
+        const expected = (from === 'newest' ? matches.reverse() : matches)
+          .slice(0, 1000)
+          .map(({ value }) => value)
+        const query = { from, search, limit: 1000, ...range }
+        assert.deepEqual(values(await browse('sorted', query)), expected, JSON.stringify(query))
+      }
+  for (const from of ['oldest', 'newest']) {
+    const events = linesOf<RecordEvent>(await get(`/topics/sorted/messages?from=${from}`))
+    assert.ok(events.every(event => !('progress' in event) || event.progress.scanned <= 500))
+  }
+})
+
+test('a partition keeps its own order where its timestamps are out of order', async () => {
+  const base = Date.now() - 1000
+  const stamps = [
+    [1, 50, 3, 60],
+    [2, 40, 55],
+  ]
+  await topicWith(
+    'unsorted',
+    stamps.flatMap((list, partition) => list.map(n => ({ partition, value: `${n}`, timestampMs: base + n }))),
+    2,
+  )
+  assert.equal(values(await browse('unsorted', { from: 'oldest' })).join(), '1,2,40,50,3,55,60')
+  assert.equal(values(await browse('unsorted', { from: 'newest' })).join(), '60,55,40,3,50,2,1')
+})
+
+test('a live tail reads a partition that is added while it runs', async () => {
+  await topicWith('growing')
+  const reader = (await fetch(`${origin}/topics/growing/messages?from=live`)).body!.getReader()
+  await reader.read()
+  await new Admin(client).createPartitions('growing', 2)
+  await producer.send([{ topic: 'growing', partition: 1, value: 'in the new partition' }])
+  for (let text = ''; !text.includes('in the new partition'); )
+    text += Buffer.from((await reader.read()).value!).toString()
+  await reader.cancel()
+})
+
+test('a search finds what users type, and says so if no record has the field', async () => {
+  const records = [
+    { key: 'o-1', value: '{"city":"New York","amount":499,"tags":["red"]}', headers: [['trace', 'a7']] },
+    { key: 'o-17', value: String.raw`{"city":"M\u00fcnchen","url":"a\/b?x\u003d1","größe":3}` },
+    { key: 'log', value: 'level=warn user=ada' },
+  ] as const
+  await topicWith('typed', [...times(1_500, () => ({ value: '{"city":0,"key":0}' })), ...records])
+  const searches = {
+    'o-1': [
+      'city="New York"',
+      "city = 'New York'",
+      'key=o-1',
+      'amount = 499',
+      'value.amount=499',
+      'headers.trace=a7',
+      'tags=red',
+      'offset=1500',
+    ],
+    'o-17': ['München', 'MÜNCHEN', 'city=München', 'a/b?x=1', 'größe=3'],
+    log: ['user=ada'],
+  }
+  const keys = async (query: Record<string, string>) =>
+    (await browse('typed', { ...query, from: 'oldest' })).map(({ key }) => key)
+  for (const [text, list] of Object.entries(searches))
+    for (const search of list) assert.deepEqual(await keys({ search }), [{ text }], search)
+  assert.deepEqual(await keys({ id: 'München' }), [{ text: 'o-17' }])
+  assert.deepEqual(await keys({ search: 'user=ad' }), [])
+  assert.match(await get('/topics/typed/messages?search=cty=Rome'), /Found no field \\"cty\\"/)
+  assert.doesNotMatch(await get('/topics/typed/messages?search=city=Rome'), /notice/)
+})
+
+test('a search says that it is incomplete while the registry does not answer', async () => {
+  await topicWith('encoded', [{ value: Buffer.of(0, 0, 0, 0, 1, 2) }])
+  const silent = { find: () => Promise.reject(new Error('no answer')) }
+  const records = new Records(client, new Schemas(silent as never))
+  const errorsOf = async (search: string) => {
+    const events = records.browse(
+      'encoded',
+      recordQuery.parse({ search }),
+      { masks: [], isOpen: () => true },
+      new AbortController().signal,
+    )
+    let errors = ''
+    for await (const event of events) if ('error' in event) errors += event.error
+    return errors
+  }
+  assert.match(await errorsOf('ada'), /cannot be searched, because their schema is unavailable: no answer/)
+  assert.equal(await errorsOf(''), '')
+  records.close()
+})
+
+test('the check of an import names each line that the brokers would refuse, and no other', async () => {
+  const configs = {
+    'cleanup.policy': 'compact',
+    'max.message.bytes': '10000',
+    // The clock of an embedded cluster falls behind on a loaded machine.
+    'message.timestamp.after.max.ms': '1800000',
+  }
+  await new Admin(client).createTopics([{ name: 'strict', partitions: 1, replicationFactor: 1, configs }])
+  const path = '/topics/strict/import?keepsTimestamps=true'
+  const largest = { key: 'k', value: 'x'.repeat(9_923), headers: { h: 'v' } }
+  const good = '{"key":"k","value":1}\n'.repeat(2_500)
+  for (const [record, reason] of [
+    [{ value: 1 }, /^line 2501: the record has no key/],
+    [{ ...largest, key: 'kk' }, /^line 2501: the record needs 10001 bytes/],
+    [{ key: 'k', value: 1, ts: Date.now() + 3_600_000 }, /^line 2501: the timestamp/],
+  ] as const)
+    assert.match(
+      (await post<TransferView>(`${path}&isPreview=true`, good + JSON.stringify(record), 400)).error!,
+      reason,
+    )
+  await assert.rejects(
+    producer.send([{ ...largest, topic: 'strict', key: 'kk', headers: [['h', 'v']] }]),
+    /MESSAGE_TOO_LARGE/,
+  )
+  assert.equal((await post<TransferView>(`${path}&fromLine=2500`, good + JSON.stringify(largest))).written, 2)
+})
+
+test('the dead letters of Spring’s retry topics return to the application’s topic', async () => {
+  await topicWith('invoices', [], 2)
+  const failedIn = (topic: string, partition: number) =>
+    [
+      ['kafka_original-topic', topic],
+      ['kafka_original-partition', Buffer.of(0, 0, 0, partition)],
+      ['kafka_exception-message', 'no'],
+      ['retry_topic-attempts', Buffer.of(0, 0, 0, 2)],
+    ] as const
+  await topicWith('invoices-dlt', [
+    { value: 'v', headers: [['trace', 't'], ...failedIn('invoices', 1), ...failedIn('invoices-retry', 0)] },
+  ])
+  await replay('invoices-dlt', { withoutErrors: true })
+  assert.deepEqual(
+    (await stored('invoices')).map(one => `${one.partition} ${one.value} ${one.headers}`),
+    ['1 v trace,t'],
   )
 })

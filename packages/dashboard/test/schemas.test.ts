@@ -96,14 +96,22 @@ test('Protocol Buffers are written from JSON and read as JSON', async () => {
   assert.deepEqual(JSON.parse(found!.text), JSON.parse(json))
   assert.equal(found!.schema, 'Protocol Buffers, 4: shop.Parcel')
   const loss = Buffer.from([0, 0, 0, 0, 4, 2, 2, 10, 1, 0x78])
-  assert.equal((await read(loss))!.text, '{"reason":"x"}', 'the second message of the file')
+  assert.equal(
+    (await read(loss))!.text,
+    '{"@type":"shop.Loss","reason":"x"}',
+    'the second message of the file',
+  )
   const item = Buffer.from([0, 0, 0, 0, 4, 4, 0, 0, 10, 1, 0x78])
-  assert.equal((await read(item))!.text, '{"name":"x"}', 'a message within the first one')
+  assert.equal(
+    (await read(item))!.text,
+    '{"@type":"shop.Parcel.Item","name":"x"}',
+    'a message within the first one',
+  )
 })
 
 test('the entry type of a map counts in message indexes, and built-in imports need no reference', async () => {
   const paid = Buffer.from([0, 0, 0, 0, 7, 4, 0, 2, 10, 1, 0x78])
-  assert.equal((await read(paid))!.text, '{"order":"x"}')
+  assert.equal((await read(paid))!.text, '{"@type":"Event.Paid","order":"x"}')
   assert.equal(
     (await read(await schemas.write('events-value', '{"tags":{"a":"b"}}')))!.text,
     '{"tags":{"a":"b"}}',
@@ -132,7 +140,7 @@ test('records of stream applications are decoded', async () => {
 test('JSON that does not match its schema is refused, and the error names the field', async () => {
   const refused = (subject: string, json: string, reason: RegExp) =>
     assert.rejects(schemas.write(subject, json), reason)
-  await refused('orders-value', '{"id":"a","total":{"cents":"much"}}', /total: cents: .*much/)
+  await refused('orders-value', '{"id":"a","total":{"cents":"much"}}', /total\.cents: .*much/)
   await refused('orders-value', '{"id":"a","total":{"cents":1}}', /picture is missing/)
   await refused(
     'orders-value',

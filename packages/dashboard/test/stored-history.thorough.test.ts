@@ -54,7 +54,8 @@ before(async () => {
       template: 'r',
     }
     writing.push(write('kafka-logs', ts, entry as LogRecord))
-    for (const group of ['other', 'shop']) {
+    const isOffline = seconds > 1_200 && seconds < 1_800
+    for (const group of isOffline ? ['other', 'shop'] : ['other', 'shop', 'interrupted']) {
       const progress = { written: seconds * 10, lag: seconds * 4 }
       writing.push(write('consumer-lag', ts, { ts, group, ...progress } as GroupRecord, group))
     }
@@ -140,6 +141,14 @@ test('a group’s history shows its write rate, its read rate and its lag', asyn
   assert.deepEqual(new Set(points.map(({ readPerSecond }) => readPerSecond)), new Set([6]))
   assert.equal(points[0]!.lag, ((points[0]!.ts - nightMs) / 1000) * 4)
   assert.deepEqual((await past.group('unknown', { from: nightMs, to: nightMs + 60_000 })).points, [])
+})
+
+test('a group’s lines have a gap for the time in which it could not be sampled', async () => {
+  const { points } = await past.group('interrupted', { from: nightMs + 600_000, to: nightMs + hourMs })
+  const gaps = points.filter(({ lag }) => lag === null)
+  assert.deepEqual(gaps, [
+    { ts: nightMs + 1_799_999, lag: null, unknownLag: 0, writtenPerSecond: null, readPerSecond: null },
+  ])
 })
 
 /** Asks for everything that an incident page shows. */

@@ -70,3 +70,16 @@ test('a subject gets a level, is listed only for its users, and is deleted', asy
   assert.deepEqual(await subjects.delete('orders-value'), [1, 2])
   await assert.rejects(subjects.delete('orders-value'), /no subject orders-value/)
 })
+
+test('a new version is also checked against the versions that are too old to be shown', async () => {
+  const note = { name: 'note', type: 'string', default: '' }
+  await subjects.register('long-value', order(id))
+  for (let count = 0; count < 50; count++)
+    await subjects.register('long-value', order(id, { ...note, default: `${count}` }))
+  assert.equal((await subjects.describe('long-value')).versions.at(-1)!.version, 2)
+  const { refusals, conflicts } = await subjects.check(
+    'long-value',
+    order(id, { name: 'note', type: 'string' }),
+  )
+  assert.deepEqual([refusals, conflicts.map(({ version }) => version)], [[], [1]])
+})

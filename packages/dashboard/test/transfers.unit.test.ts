@@ -11,7 +11,7 @@ import { Import } from '../src/server/records/import.ts'
 import { recordsIn } from '../src/server/records/import-files.ts'
 import { Transfer, TransferList } from '../src/server/records/transfer.ts'
 
-const topic = { name: 'orders', partitions: [{}, {}] } as never
+const topic = { name: 'orders', partitions: [{}, {}], configs: [] } as never
 const keepsAll = { keepsPartitions: 'true', keepsTimestamps: 'true' }
 
 async function importFile(file: string | object, options = {}, transfer = new Transfer('import')) {

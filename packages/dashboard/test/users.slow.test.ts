@@ -16,6 +16,7 @@ import { until } from '../../test-support/src/until.ts'
 import type { AuditEntry } from '../src/api/users.ts'
 import { createApi } from '../src/server/api.ts'
 import { sources } from '../src/server/live/monitor-topics.ts'
+import { Znodes } from '../src/server/znodes/znodes.ts'
 
 // Each test sends requests as one of these users.
 
@@ -469,4 +470,16 @@ test('the error of a connector is shown only to users who may see every record',
       assert.ok(text.includes('***') && !text.includes('S3CR3T'), `${name} at ${path}: ${text}`)
     }
   }
+})
+
+test('an export of znodes that fails midway breaks off, and the audit log has the reason', async t => {
+  t.mock.method(Znodes.prototype, 'export', async function* () {
+    yield { path: '/zookeeper' }
+    throw new Error('the connection was lost')
+  })
+  await assert.rejects(
+    send('anna', 'GET', '/znodes/export?path=/zookeeper').then(response => response.text()),
+  )
+  const entry = /finish the export of znode \/zookeeper","result":"failed","reason":"the connection was lost/
+  await until(async () => entry.test(await readFile(join(folder, 'audit.jsonl'), 'utf8')))
 })

@@ -1,6 +1,13 @@
 // The jobs of the command line and the dashboard. They may change in any release.
+export { askRebalancer, keptTopicWarnings, type RebalancerRequest } from './drain.ts'
 export { applyReset, planReset, type ResetTarget } from './offset-reset.ts'
-export { liftThrottle, moveOf, OwnThrottle, removeLeftoverThrottle } from './own-throttle.ts'
+export {
+  liftThrottle,
+  moveOf,
+  OwnThrottle,
+  removeLeftoverThrottle,
+  type SavedThrottle,
+} from './own-throttle.ts'
 export { startReassignment } from './reassignment.ts'
 export { Refusal } from './refusal.ts'
 export { lackOfSpace, planFactor, planReplication } from './replication.ts'

@@ -13,6 +13,8 @@ export type ResetTarget =
 interface OffsetChange extends PartitionOffset {
   /** The offset before the reset; null if there is none. */
   readonly committed: number | null
+  /** The log start offset. */
+  readonly start: number
 }
 
 /**
@@ -73,7 +75,13 @@ export async function planReset(
   }
   return partitions.map(({ topic, partition }) => {
     const name = partitionName({ topic, partition })
-    return { topic, partition, offset: newOffset(name), committed: committedAt.get(name) ?? null }
+    return {
+      topic,
+      partition,
+      offset: newOffset(name),
+      committed: committedAt.get(name) ?? null,
+      start: first.get(name)!,
+    }
   })
 }
 

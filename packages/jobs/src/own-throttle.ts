@@ -34,6 +34,12 @@ export interface Move extends TopicPartition {
 /** The throttled brokers of a move: the existing replicas as leaders, and the new ones as followers. */
 const sides = [({ from }: Move) => from, ({ from, to }: Move) => to.filter(id => !from.includes(id))]
 
+/** The parts of a throttle that a job has added, as JSON. */
+export interface SavedThrottle {
+  rates: [broker: number, bytesPerSecond: number][]
+  pairs: [topic: string, sides: string[][]][]
+}
+
 export class OwnThrottle {
   readonly #cluster: Cluster
   readonly #admin: Admin
@@ -45,7 +51,11 @@ export class OwnThrottle {
   /** The `partition:broker` pairs that this job has added, by topic, for each side. */
   readonly #pairs = new Map<string, Set<string>[]>()
 
-  constructor(cluster: Cluster) {
+  readonly #save: (throttle: SavedThrottle | null) => Promise<void>
+
+  /** `save` is called before each addition and after each removal, for a job that must outlive its process. */
+  constructor(cluster: Cluster, save: (throttle: SavedThrottle | null) => Promise<void> = async () => {}) {
+    this.#save = save
     this.#cluster = cluster
     this.#admin = new Admin(cluster)
     this.#throttles = new ReplicationThrottles(this.#admin)
@@ -53,6 +63,24 @@ export class OwnThrottle {
 
   get isSet(): boolean {
     return this.#rates.size + this.#pairs.size > 0
+  }
+
+  /** Takes over the throttle that an earlier process has saved. */
+  adopt({ rates, pairs }: SavedThrottle): void {
+    for (const [id, rate] of rates) this.#rates.set(id, rate)
+    for (const [topic, own] of pairs)
+      this.#pairs.set(
+        topic,
+        own.map(side => new Set(side)),
+      )
+  }
+
+  #saveState(): Promise<void> {
+    const pairs: SavedThrottle['pairs'] = Array.from(this.#pairs, ([topic, own]) => [
+      topic,
+      own.map(side => [...side]),
+    ])
+    return this.#save(this.isSet ? { rates: [...this.#rates], pairs } : null)
   }
 
   /** Refuses if somebody else has a throttle, because a broker has only one rate for all reassignments. */
@@ -80,6 +108,7 @@ export class OwnThrottle {
       const present = await this.#throttles.rate([id])
       if (present === null || present === this.#rates.get(id)) this.#rates.set(id, bytesPerSecond)
       else if (!this.#overwritten.has(id)) this.#overwritten.set(id, present)
+      await this.#saveState()
       await this.#throttles.setRate([id], bytesPerSecond)
     }
   }
@@ -118,6 +147,7 @@ export class OwnThrottle {
         await this.#changeLists(topic, (listed, side) => listed.difference(own[side]!))
         this.#pairs.delete(topic)
       })
+    await this.#saveState()
     return warnings
   }
 
@@ -128,7 +158,9 @@ export class OwnThrottle {
     const entries = (await this.#admin.describeTopicConfigs([topic], throttledReplicasKeys)).get(topic)
     if (entries === undefined) return
     const lists = listsIn(entries)
-    await writeLists(this.#admin, topic, lists, lists.map(change))
+    const changed = lists.map(change)
+    await this.#saveState()
+    await writeLists(this.#admin, topic, lists, changed)
   }
 }
 

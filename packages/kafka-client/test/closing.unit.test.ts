@@ -214,6 +214,7 @@ for (const protocol of ['classic', 'consumer'] as const) {
           onRevoked: () => onRevoked(consumer),
         })
         await consumer.poll(30_000)
+        await consumer.poll(0)
         await consumer.close({ timeoutMs: 1_000 })
         await scene.sleep(1_000)
         const isClean = name === 'closes the consumer'

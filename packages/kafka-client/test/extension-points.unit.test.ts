@@ -71,6 +71,7 @@ test(
       groupId: 'g',
       topics: ['t'],
       assignor: 'RoundRobinAssigner',
+      startAt: 'latest',
     })
     await scene.waitFor(() => consumer.assignment.length === 2)
     assert.deepEqual(await consumer.poll(2_000), [])

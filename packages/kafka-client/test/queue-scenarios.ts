@@ -18,7 +18,7 @@ export async function queueOf(cluster: Cluster, name: string, jobs: readonly str
   await new Admin(cluster).createTopics([{ name, partitions: 1 }])
   await using producer = new Producer(cluster)
   await producer.send(jobs.map(value => ({ topic: name, value })))
-  return new JobQueue(cluster, { groupId: name, topics: [name], startAt: 'earliest' })
+  return new JobQueue(cluster, { groupId: name, topics: [name] })
 }
 
 const numbers = (count: number) => Array.from({ length: count }, (_, i) => `${i}`)
@@ -36,7 +36,11 @@ export async function testQueues(
     async () => {
       await new Admin(cluster).createTopics([{ name: 'growing-1', partitions: 1 }])
       await using watching = new Cluster({ bootstrapServers, metadataMaxAgeMs: 500 })
-      await using queue = new JobQueue(watching, { groupId: 'growing', topics: [/^growing-/] })
+      await using queue = new JobQueue(watching, {
+        groupId: 'growing',
+        topics: [/^growing-/],
+        startAt: 'latest',
+      })
       const first = queue[Symbol.asyncIterator]()
       const next = first.next()
       await until(
@@ -91,6 +95,23 @@ export async function testQueues(
     await Promise.all(loops)
     assert.deepEqual(finished.toSorted(), numbers(40).toSorted())
   })
+
+  await t.test(
+    'without a dead-letter topic, jobs outlast more failures than the default limit of deliveries',
+    async () => {
+      await using queue = await queueOf(cluster, 'outage', numbers(3))
+      const done: string[] = []
+      await queue.eachJob(
+        job => {
+          if (job.deliveries <= 6) throw new Error('the database is down')
+          if (done.push(nameOf(job)) === 3) void queue.close()
+        },
+        { retryBackoffMs: 1 },
+      )
+      assert.deepEqual(done.sort(), ['0×7', '1×7', '2×7'])
+      assert.deepEqual(await lagsOf(cluster, 'outage'), [0])
+    },
+  )
 
   await t.test('a failed job comes again, and a rejected one does not', async () => {
     await using queue = await queueOf(cluster, 'failures', ['good', 'late', 'bad'])

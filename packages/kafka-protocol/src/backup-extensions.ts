@@ -96,6 +96,8 @@ export const describeKeptTopics = api(
         sizeBytes: int64(),
         /** Whether the broker missed the deletion, so that a power loss may have shortened the log unnoticed. */
         isUnconfirmed: bool({ tag: 0, taggedSince: 0 }),
+        /** Whether the log is from an older snapshot of its volume, so that it leads only if no replica has more. */
+        isOutdated: bool({ tag: 1, taggedSince: 0 }),
       }),
       /**
        * The offsets that consumer groups had committed for the topic. Empty unless the request names a topic.
@@ -110,6 +112,11 @@ export const describeKeptTopics = api(
     /** The partitions whose logs this broker has set aside, other than those of kept topics. */
     strayLogs: array(string(), { tag: 0, taggedSince: 0 }),
     drainedBrokers: array(int32(), { tag: 1, taggedSince: 0 }),
+    /** The partitions whose remote segments no topic uses, and that this broker keeps for lack of proof. */
+    strayRemoteLogs: array(
+      { topic: string(), topicId: uuid(), sizeBytes: int64() },
+      { tag: 2, taggedSince: 0 },
+    ),
   },
 )
 

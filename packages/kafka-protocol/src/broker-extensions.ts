@@ -89,7 +89,7 @@ export const rebalance = api(
     drained: array(int32()),
     partitionsLeft: int32(),
     bytesLeft: int64(),
-    /** The throttle that was requested for the current or last rebalance. Brokers of release 0.1 omit it. */
+    /** The throttle that was requested for the current or last rebalance. */
     throttle: int64({ tag: 0, taggedSince: 0 }),
     /** The reassignments that the `start` action has planned. */
     moves: array({

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
+import { hash, randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { MalformedBytesError } from '@vivarium/bytes'
 import { compress, compressionTypes, decompress } from '../src/index.ts'
@@ -38,11 +38,22 @@ test('zstd reads every frame of a batch, and applies the limit to their sum', ()
 
 test('zstd keeps successive batches apart, whatever their size, and also if they do not compress', () => {
   const zstd = compressionTypes.indexOf('zstd')
-  const sizes = [0, 1, 300, 262_144, 20_000, 262_145, 0, 131_072, 7]
+  const sizes = [0, 1, 300, 262_144, 20_000, 262_145, 0, 131_072, 131_073, 7]
   const batches = sizes.flatMap(size => [randomBytes(size), Buffer.alloc(size, 'tea, ')])
   const stored = batches.map(records => compress(zstd, records))
   for (const [at, records] of batches.entries()) {
     assert.ok(stored[at]!.length > 0)
     assert.deepEqual(decompress(zstd, stored[at]!, 1_000_000), records)
   }
+})
+
+test('zstd shrinks a batch above 128 KB as much as a smaller one', () => {
+  const events = Array.from(
+    { length: 2_500 },
+    (_, n) => `{"id":"${hash('sha1', `${n}`)}","type":"page-view"}`,
+  )
+  const records = Buffer.from(events.join(''))
+  const share = (size: number) =>
+    compress(compressionTypes.indexOf('zstd'), records.subarray(0, size)).length / size
+  assert.ok(share(160_000) < 1.03 * share(120_000), `${share(160_000)} against ${share(120_000)}`)
 })

@@ -269,3 +269,17 @@ test('a seek before the first assignment overrides the committed offset', async 
   await waitFor(() => seen.includes('4'))
   assert.deepEqual(seen, ['3', '4'])
 })
+
+test('alterConfigs keeps the entries that it does not name', async t => {
+  const { topic, admin } = await scene(t)
+  const resource = { type: 2, name: topic } as const
+  for (const [name, value] of [
+    ['cleanup.policy', 'compact'],
+    ['segment.ms', '600000'],
+  ] as const)
+    await admin.alterConfigs({ resources: [{ ...resource, configEntries: [{ name, value }] }] })
+  const { resources } = await admin.describeConfigs({
+    resources: [{ ...resource, configNames: ['cleanup.policy'] }],
+  })
+  assert.equal(resources[0]!.configEntries[0]!.configValue, 'compact')
+})

@@ -302,6 +302,11 @@ export const programs: Record<string, (scene: Scene) => Promise<unknown>> = {
     const groupId = topic
     const resource = { type: library.ConfigResourceTypes.TOPIC, name: topic }
     const configNames = ['cleanup.policy', 'retention.ms']
+    // These name the topic's existing setting too. kafkajs would reset it otherwise, and the adapter would not.
+    const configEntries = [
+      { name: 'cleanup.policy', value: 'compact' },
+      { name: 'retention.ms', value: '-1' },
+    ]
     const configs = async () => {
       const [found] = (
         await admin.describeConfigs({ resources: [{ ...resource, configNames }], includeSynonyms: true })
@@ -336,7 +341,7 @@ export const programs: Record<string, (scene: Scene) => Promise<unknown>> = {
       () => admin.describeGroups([groupId]),
       () =>
         admin.alterConfigs({
-          resources: [{ ...resource, configEntries: [{ name: 'cleanup.policy', value: 'compact' }] }],
+          resources: [{ ...resource, configEntries }],
         }),
       () => waitFor(async () => (await configs()).configEntries[0]!.configValue === 'compact'),
       configs,

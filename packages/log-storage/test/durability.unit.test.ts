@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { buildBatch, encodeStored, endTxnMarker } from '@vivarium/kafka-protocol'
+import { compactInline } from '../src/compaction/compaction.ts'
 import { batch, SimulatedDirectory, valuesFrom } from './simulated-directory.ts'
 
 test('with flush.messages=1 every acknowledged record survives a power loss, even while the log rolls', async () => {
@@ -154,7 +156,6 @@ test('with flush.messages=1 a log that restarts at another offset is safe immedi
   const directory = new SimulatedDirectory(1)
   const log = await directory.run((await directory.open({ flushMessages: 1 })).create('t', 0))
   await directory.run(log.truncateFullyAndStartAt(26))
-  await directory.run(log.written())
   assert.equal(log.writtenOffset, 26)
 })
 
@@ -167,4 +168,39 @@ test('a sync skips the segments that were erased to free a full disk', async () 
   await directory.run(log.abandon())
   await directory.run(log.flush())
   assert.equal(log.failure, null)
+})
+
+test('a crash does not reopen a transaction whose marker was compacted out of the segment that ends at the recovery point', async () => {
+  const directory = new SimulatedDirectory(1)
+  const config = { cleanupPolicy: ['compact' as const], minCleanableDirtyRatio: 0, deleteRetentionMs: 0 }
+  const opened = await directory.open({ ...config, segmentBytes: 160, maxCompactionLagMs: 1 })
+  const log = await directory.run(opened.create('t', 0))
+  const timestampMs = 1_000
+  const records = [{ key: Buffer.from('key'), value: Buffer.alloc(80), timestampMs }]
+  const marker = {
+    key: Buffer.alloc(4),
+    value: encodeStored(endTxnMarker, 0, { coordinatorEpoch: 1 }),
+    timestampMs,
+  }
+  const producer = { producerId: 7, producerEpoch: 0, isTransactional: true }
+  log.producers.admitTransaction(7, 0)
+  log.appendAsLeader(buildBatch({ records, ...producer, baseSequence: 0 }), 0, 'client')
+  log.appendAsLeader(buildBatch({ records: [marker], ...producer, isControl: true }), 0, 'coordinator')
+  log.highWatermark = 2
+  await directory.run(log.prepareCompaction())
+  await directory.world.pass(1_000)
+  // Retention leaves only the marker's segment, whose snapshot lists the transaction as open.
+  await directory.run(log.deleteRecordsBefore(1))
+  const compact = compactInline(directory.doors.disk, directory.doors.clock)
+  const budget = { mapBytes: 2_400, mapLoadFactor: 0.9, bufferBytes: 512, bytesPerSecond: 1e9 }
+  log.producers.expire(Number.MAX_SAFE_INTEGER, 0)
+  for (let pass = 0; pass < 2; pass++) {
+    await directory.world.pass(1_000)
+    await directory.run(log.compact(compact, budget, new AbortController().signal))
+  }
+  assert.equal(log.recoveryPoint, 2)
+  directory.machine.kill()
+  const again = (await directory.open(config)).get('t', 0)!
+  again.highWatermark = 2
+  assert.equal(again.lastStableOffset, 2)
 })

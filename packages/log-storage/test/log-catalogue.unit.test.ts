@@ -39,11 +39,12 @@ test('a segment is full when its index is, and when an offset no longer fits int
   assert.equal(log.mustRollFor({ ...small, lastOffset: 2 ** 31 }, smallLog, 0), true)
 })
 
-test('segment.ms counts from the first timestamp to that of the new batch, or by the clock if either has none', () => {
+test('segment.ms counts from the first timestamp to that of the new batch, and also by the clock', () => {
   const config = { ...smallLog, segmentMs: 500 }
   const rolls = (log: LogCatalogue, maxTimestampMs: number, nowMs: number) =>
     log.mustRollFor({ ...small, maxTimestampMs }, config, nowMs)
-  assert.equal(rolls(logOf([0]), 500, 9_999), false)
+  assert.equal(rolls(logOf([0]), 500, 500), false)
+  assert.equal(rolls(logOf([0]), 0, 501), true)
   assert.equal(rolls(logOf([0]), 501, 0), true)
   for (const [log, timestampMs] of [
     [logOf([-1]), 9_999],

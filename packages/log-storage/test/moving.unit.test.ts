@@ -288,7 +288,7 @@ test('a crash during a move leaves one log with every record', async () => {
     for (let i = 0; i < 40; i++) log.appendAsLeader(batch([`value-${i}`]), 0, 'client')
     await machine.run(log.written())
     void logs.move(log, logs.directories[1]!).catch(() => {})
-    await machine.world.pass(seed * 2)
+    await machine.world.pass(seed * 3)
     machine.machine.losePower()
     const again = await openTwo(machine)
     const found = [...again.logs()]
@@ -390,4 +390,16 @@ test('a configuration that changes while logs are opened or created reaches them
   config.retentionMs = 3_000
   second.start()
   assert.equal(second.get('t', 0)!.config.retentionMs, 3_000)
+})
+
+test('a move keeps the time of each segment’s last write, from which retention counts', async () => {
+  const machine = new SimulatedDirectory(1)
+  const logs = await openTwo(machine)
+  const log = await machine.run(logs.create('t', 0, { isNew: true }))
+  for (let i = 0; i < 40; i++) log.appendAsLeader(batch([`value-${i}`]), 0, 'client')
+  await machine.run(log.written())
+  const { changedMs } = log.segments[0]!
+  await machine.world.pass(60_000)
+  await machine.run(logs.move(log, logs.directories[1]!))
+  assert.deepEqual([log.folder, log.segments[0]!.changedMs], ['/b/t-0', changedMs])
 })

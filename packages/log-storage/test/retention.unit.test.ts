@@ -31,28 +31,45 @@ test('records without a timestamp expire by the time of the last change to their
   assert.deepEqual(retain(), [])
   assert.equal(log.logStartOffset, 0)
   await directory.world.pass(0.2 * hour)
-  assert.match(retain()[0]!, /last written at .*retention\.ms=3600000 ago; their records have no timestamps/)
+  assert.match(retain()[0]!, /offsets 0 to 1, because no record was written .*retention\.ms=3600000 ago/)
   assert.equal(log.logStartOffset, 2)
 })
 
-test('the log names the limit that deleted records, and their newest timestamp', async () => {
-  const { directory, write, retain } = await logWith({ retentionMs: hour })
-  const nowMs = directory.doors.clock.wallMs()
-  await write(1, nowMs - 2 * hour)
-  const newest = new Date(nowMs - 2 * hour).toISOString()
-  const reason = retain()[0]!
-  assert.ok(reason.includes('a segment with offsets 0 to 0'), reason)
-  assert.ok(reason.includes(`${nowMs - 2 * hour} (${newest}), more than retention.ms=3600000 ago`), reason)
-  assert.ok(!reason.includes('seconds'))
-})
+for (const [kind, timestampOf] of Object.entries({
+  'current timestamps': (nowMs: number) => nowMs,
+  'timestamps of last month': (nowMs: number) => nowMs - 30 * 24 * hour,
+  'timestamps in seconds': (nowMs: number) => Math.floor(nowMs / 1000),
+}))
+  test(`records with ${kind} stay for the retention from their arrival, and no longer`, async () => {
+    const { directory, log, write, retain } = await logWith({ retentionMs: hour })
+    await write(40, timestampOf(directory.doors.clock.wallMs()))
+    await directory.world.pass(0.9 * hour)
+    assert.deepEqual(retain(), [])
+    await directory.world.pass(0.2 * hour)
+    retain()
+    assert.equal(log.logStartOffset, 40)
+  })
 
-test('timestamps that a producer sends in seconds are recognised when retention deletes them', async () => {
-  const { directory, write, retain } = await logWith({ retentionMs: hour })
-  const nowMs = directory.doors.clock.wallMs()
-  await write(1, Math.floor(nowMs / 1000))
-  const [reason] = retain()
-  assert.match(reason!, /\(1970-01-.*timestamps in seconds instead of milliseconds/)
-})
+for (const isPreallocated of [false, true])
+  test(`neither a truncation nor crash recovery starts the retention again (preallocate=${isPreallocated})`, async () => {
+    const config = { retentionMs: hour, isPreallocated }
+    const { directory, log, write } = await logWith(config)
+    await write(5, 1000)
+    await directory.world.pass(0.4 * hour)
+    log.highWatermark = 0
+    await directory.run(log.truncateTo(4))
+    await directory.world.pass(0.4 * hour)
+    directory.machine.kill()
+    await directory.open(config)
+    directory.machine.kill()
+    const recovered = (await directory.open(config)).get('t', 0)!
+    recovered.highWatermark = recovered.logEndOffset
+    recovered.retain()
+    assert.equal(recovered.logStartOffset, 0)
+    await directory.world.pass(0.3 * hour)
+    recovered.retain()
+    assert.equal(recovered.logStartOffset, 4)
+  })
 
 test('retention by size names its limit', async () => {
   const { write, retain } = await logWith({ retentionBytes: 1500 })

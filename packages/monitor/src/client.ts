@@ -11,7 +11,8 @@ import type { MonitorStatus, Silence } from './records.ts'
 
 export { readConnectors, ServiceError } from './collect/services.ts'
 
-export { severityRanks, topics } from './records.ts'
+export { severityRanks } from './records.ts'
+export { topics } from './topic-names.ts'
 export type { MonitorConfig }
 
 /**

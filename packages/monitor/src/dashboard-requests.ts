@@ -22,6 +22,7 @@ interface Access {
   tls?: { ca?: string | undefined } | undefined
 }
 
+export const tokenFix = 'Set http.token in monitor.json and monitorToken in dashboard.json to the same secret'
 const maxBodyBytes = 8_192
 const change = z.object({
   key: z.string().min(1).max(200),
@@ -34,11 +35,7 @@ export function dashboardRequests(service: DashboardService, access: Access) {
   const json = (status: number, text: string) => ({ type: 'application/json', text, status })
   const refuse = (status: number, error: string) => json(status, JSON.stringify({ error }))
   const answer = async (path: string, request: Request, body: AsyncIterable<Buffer>) => {
-    if (!isTrusted(request, access))
-      return refuse(
-        403,
-        'Set http.token in monitor.json and monitorToken in dashboard.json to the same secret',
-      )
+    if (!isTrusted(request, access)) return refuse(403, tokenFix)
     if (path === '/journal') return json(200, service.readJournal(request.query.get('after') ?? ''))
     let bytes = Buffer.alloc(0)
     for await (const chunk of body) {
@@ -58,9 +55,14 @@ export function dashboardRequests(service: DashboardService, access: Access) {
  * Whether a request may read logs and set silences. Requests with an Origin header are always rejected:
  * browsers add that header to every POST, so this blocks requests from web pages.
  */
-function isTrusted({ authorization, remoteHost, origin }: Request, { token, tls }: Access): boolean {
+function isTrusted(request: Request, { token, tls }: Access): boolean {
+  const { remoteHost, origin } = request
   if (origin !== undefined) return false
   if (token === undefined) return tls?.ca !== undefined || /^(127\.|::1$)/.test(remoteHost)
+  return hasToken(request, token)
+}
+
+export function hasToken({ authorization }: Request, token: string): boolean {
   const digest = (text: string) => createHash('sha256').update(text).digest()
   return timingSafeEqual(digest(authorization ?? ''), digest(`Bearer ${token}`))
 }

@@ -1,19 +1,19 @@
 export { Monitor } from './monitor.ts'
-export {
-  type AlertRecord,
-  type AlertState,
-  type AuditRecord,
-  type BrokerStatus,
-  type BrokersRecord,
-  type DeadLetter,
-  type GroupRecord,
-  type GroupVerdict,
-  type LogRecord,
-  type MetricsRecord,
-  type MonitorStatus,
-  type ServerRole,
-  type Severity,
-  type Silence,
-  topics,
+export type {
+  AlertRecord,
+  AlertState,
+  AuditRecord,
+  BrokerStatus,
+  BrokersRecord,
+  DeadLetter,
+  GroupRecord,
+  GroupVerdict,
+  LogRecord,
+  MetricsRecord,
+  MonitorStatus,
+  ServerRole,
+  Severity,
+  Silence,
 } from './records.ts'
+export { topics } from './topic-names.ts'
 export type { MonitorWorld } from './world.ts'

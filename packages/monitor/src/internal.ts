@@ -1,6 +1,7 @@
 // Exports for the dashboard only. This file is bundled for the browser, so it must not depend on Node.js
 // modules.
 
+export type { AlertFacts } from '@vivarium/kafka-client/monitoring'
 export { isLasting, isOutage, isZooKeeperOutage } from './alerts/causes.ts'
 export {
   acknowledgedPrefix,
@@ -16,7 +17,6 @@ export {
 } from './alerts/impact.ts'
 export type { JournalPage } from './journal.ts'
 export type { Activity, Owner } from './records/activity.ts'
-export type { AlertFacts } from './records/alerts.ts'
 export type { Connector } from './records/clients.ts'
 export { concernsZooKeeper } from './rules/built-in.ts'
 export { factsOf } from './rules/facts.ts'

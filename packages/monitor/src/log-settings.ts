@@ -1,9 +1,9 @@
+import { parseChannelAddress } from '@vivarium/log-feed'
 import { isWildcard } from '@vivarium/platform'
-import { parseChannelAddress } from '@vivarium/platform/internal'
 import { z } from 'zod'
 import { PatternLayout } from './parse/pattern-layout.ts'
 import { PatternError } from './parse/pattern-syntax.ts'
-import { topics } from './records.ts'
+import { topics } from './topic-names.ts'
 
 export const listenAddress = z
   .string()

@@ -2,17 +2,11 @@ import { Cluster, type ReceivedRecord, readTopics } from '@vivarium/kafka-client
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import type { MonitorConfig } from './config.ts'
 import { objectIn } from './publish/connection.ts'
-import {
-  type AlertRecord,
-  type BrokersRecord,
-  type GroupRecord,
-  type LogRecord,
-  type MetricsRecord,
-  topics,
-} from './records.ts'
+import type { AlertRecord, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from './records.ts'
 import { RuleEngine, type Sample } from './rules/engine.ts'
 import type { Rule } from './rules/rule.ts'
 import { stepForward, stepMs } from './rules/steps.ts'
+import { topics } from './topic-names.ts'
 import { clientSecurity, storeOf } from './watched-settings.ts'
 
 const sources = [topics.logs, topics.brokerLogs, topics.metrics, topics.brokers, topics.groups]
@@ -46,7 +40,7 @@ export async function* replay(
     sources.map(async topic => {
       const [found] = await offsetsOf(cluster, [{ topic, partition: 0 }], sinceMs)
       const offsets = new Map([[0, found!.offset]])
-      return readTopics(cluster, [{ topic, offsets }], { untilEnd: true })
+      return readTopics(cluster, [{ topic, offsets }], { isReadCommitted: false, untilEnd: true })
     }),
   )
   const maxGapMs = Math.max(gapMs, 2 * config.scrapeIntervalMs)

@@ -1,5 +1,5 @@
 import type { AlertRecord } from './records.ts'
-import { relationsOf } from './rules/built-in.ts'
+import { relationsOf, rules } from './rules/built-in.ts'
 
 const maintenance = 'maintenance '
 
@@ -26,6 +26,16 @@ export function followsFrom(failed: string, alert: Named): boolean {
   const failure = kindOf(failed) === 'broker' ? 'kafka' : 'zookeeper'
   const isItsOutage = silencedBy === 'nothing' && causes[0] === failure
   return failedIn(alert) === null && (isItsOutage || isSilencedBy(maintenanceKey(failed), alert))
+}
+
+/** The rules about outages that a failed server or broker can cause, and that its maintenance does not silence. */
+export function notifiedDespite(name: string): string[] {
+  return rules
+    .filter(
+      ({ name: rule, silencedBy }) =>
+        silencedBy === 'nothing' && followsFrom(name, { rule, fingerprint: '', labels: {} }),
+    )
+    .map(rule => rule.name)
 }
 
 function kindOf(name: string): 'broker' | 'server' {

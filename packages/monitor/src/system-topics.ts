@@ -1,4 +1,4 @@
-import { topics } from './records.ts'
+import { topics } from './topic-names.ts'
 
 /** Topics in which monitor, schema registry and dashboard keep their data. */
 export const serviceTopics: ReadonlySet<string> = new Set([

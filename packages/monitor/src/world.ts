@@ -1,5 +1,5 @@
+import type { LogFiles } from '@vivarium/log-feed'
 import type { Clock, Disk, Log, Network, Random } from '@vivarium/platform'
-import type { LogFiles } from '@vivarium/platform/internal'
 import type { Transport } from './alerts/transport.ts'
 import type { ReadPage } from './collect/read-page.ts'
 

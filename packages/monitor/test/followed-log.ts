@@ -1,5 +1,5 @@
+import { LogFeed, nodeLogFiles, secretNetwork } from '@vivarium/log-feed'
 import type { Address } from '@vivarium/platform'
-import { LogFeed, nodeLogFiles, secretNetwork } from '@vivarium/platform/internal'
 import { nodeClock as clock } from '@vivarium/platform/node'
 import { until } from '../../test-support/src/until.ts'
 import { LogFollower, type Position } from '../src/collect/log-files/log-follower.ts'

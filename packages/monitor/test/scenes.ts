@@ -1,3 +1,4 @@
+import type { RaisedAlert } from '@vivarium/kafka-client/monitoring'
 import type { Activity } from '../src/records/activity.ts'
 import type {
   AlertRecord,
@@ -28,6 +29,8 @@ export interface Scene {
   groups?: readonly Partial<GroupRecord>[]
   /** Rebalances of these groups per second. */
   rebalancing?: number
+  /** Alerts that a program raises each second. */
+  raised?: readonly RaisedAlert[]
   /** Problems of the monitor itself. */
   own?: Partial<OwnHealth>
   /** Sources that send no records. */
@@ -64,6 +67,8 @@ export class Story {
       this.#nowMs += stepSeconds * 1000
       this.engine.advance({ nowMs: this.#nowMs, wallMs: this.#nowMs })
       for (const sample of this.#samples(scene, stepSeconds)) this.engine.observe(sample)
+      const position = { partition: 0, offset: 0, timestampMs: this.#nowMs }
+      if (scene.raised) this.engine.raise(scene.raised.map(alert => ({ ...position, alert })))
       this.engine.report({ ...healthy, ...scene.own })
       this.alerts.push(...(this.engine.evaluate() ?? []))
     }

@@ -14,9 +14,9 @@
  */
 import { basename, isAbsolute, join, relative, resolve, sep } from 'node:path'
 import { splitList } from './base/index.ts'
-import { ConfigError } from './config.ts'
+import { ConfigError, type Refuse, stopStart } from './config.ts'
 import type { Disk } from './disk.ts'
-import { givenPattern } from './java/given-pattern.ts'
+import { javaPattern } from './java/pattern.ts'
 import { type Property, parseProperties } from './properties.ts'
 import { decodeText } from './text.ts'
 
@@ -26,7 +26,7 @@ interface Sources {
   disk: Pick<Disk, 'readFile' | 'stat' | 'realPath'>
   environment: Readonly<Record<string, string | undefined>>
   jvmFlags: Properties
-  warn(message: string): void
+  refuse?: Refuse
 }
 
 /** The state of one call of `resolveReferences`. */
@@ -137,20 +137,25 @@ async function lookUp(
     )
   const allowListKey = `${prefix}.param.${provider.allowListName}`
   const allowList = properties.get(allowListKey)?.value.trim()
+  let value: string
+  let target: string | null
   try {
-    const value = await provider.lookUp(reference, allowList, sources)
+    value = await provider.lookUp(reference, allowList, sources)
     const file = provider.fileOf?.(reference)
-    const target = file && allowList ? await targetOutside(file, splitList(allowList), sources.disk) : null
-    // Kafka 4 refuses such a link. Kafka 3.9 follows it, and configurations rely on that.
-    if (target !== null)
-      sources.warn(
-        `${setting.where}: ${reference.text} is read from ${target}, because a symbolic link leads out of ${allowListKey}. Fix: remove the link, or allow its target`,
-      )
-    return value
+    target = file && allowList ? await targetOutside(file, splitList(allowList), sources.disk) : null
   } catch (error) {
     const alternative = allowList === undefined ? '' : ` or ${allowListKey}`
     throw refusal((error as Error).message, `provide the value, or correct the reference${alternative}`)
   }
+  const { refuse = stopStart } = sources
+  if (target !== null)
+    refuse(
+      refusal(
+        `a symbolic link leads out of ${allowListKey}, to ${target}`,
+        'remove the link, or allow its target',
+      ),
+    )
+  return value
 }
 
 async function lookUpInFile(
@@ -178,7 +183,7 @@ async function lookUpInEnvironment(
   { environment }: Sources,
 ) {
   if (path !== '') throw new Error('a reference to an environment variable takes no path')
-  if (pattern !== undefined && !givenPattern(pattern, 'whole', '').test(key))
+  if (pattern !== undefined && !javaPattern(pattern, 'whole').test(key))
     throw new Error(`${key} does not match allowlist.pattern`)
   const value = environment[key]
   if (typeof value !== 'string') throw new Error(`the environment variable ${key} is not set`)

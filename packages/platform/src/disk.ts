@@ -25,6 +25,11 @@ export interface Disk {
    * @internal
    */
   allocate?(path: string, sizeBytes: number): Promise<void>
+  /**
+   * Sets a file's modification time. Not every implementation supports this.
+   * @internal
+   */
+  setModified?(path: string, modifiedMs: number): Promise<void>
   rename(from: string, to: string): Promise<void>
   /** Removes a file, if it exists. */
   remove(path: string): Promise<void>

@@ -34,6 +34,15 @@ export function formatAddress({ host, port }: Address): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
+/**
+ * Parses `host:port`, with an IPv6 host in brackets. The host may be empty. As in Java's client, a protocol such as
+ * `PLAINTEXT://` is ignored, because people copy addresses from a broker's `listeners`. Returns null for other text.
+ */
+export function parseAddress(text: string): Address | null {
+  const [, host, port] = /^(?:[\w.-]+:\/\/)?\[?([^[\]/@\s]*?)\]?:(\d{1,5})$/.exec(text) ?? []
+  return host === undefined || Number(port) > 65_535 ? null : { host, port: Number(port) }
+}
+
 const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '::', '0:0:0:0:0:0:0:0'])
 
 /** Whether the host is a wildcard address, such as 0.0.0.0. */
@@ -61,7 +70,7 @@ export interface Connection {
    */
   readonly peerName?: string | undefined
   /**
-   * The name that releases before 0.4 gave the same certificate, if it differs from `peerName`. It can never
+   * The certificate's former name (`tls/former-names.ts`), if it differs from `peerName`. It can never
    * be the `peerName` of another subject, because Java writes no such attribute names or unescaped characters.
    * @internal
    */

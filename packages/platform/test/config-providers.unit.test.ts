@@ -19,12 +19,7 @@ writeFileSync(join(folder, 'token'), 'first,second')
 
 const flagsOf = (EXTRA_ARGS: string) => readJvmFlags({ EXTRA_ARGS }, jvmVariables.broker).properties
 
-function resolved(
-  value: string,
-  more: Record<string, string> = {},
-  flags = '',
-  warn: (message: string) => void = assert.fail,
-) {
+function resolved(value: string, more: Record<string, string> = {}, flags = '') {
   const text = formatProperties({
     'config.providers': 'file, dir,env,vault,bare',
     'config.providers.file.class': 'org.apache.kafka.common.config.provider.FileConfigProvider',
@@ -34,7 +29,7 @@ function resolved(
     'some.key': value,
     ...more,
   })
-  const sources = { disk: nodeDisk, environment: { RACK: 'zone-a' }, jvmFlags: flagsOf(flags), warn }
+  const sources = { disk: nodeDisk, environment: { RACK: 'zone-a' }, jvmFlags: flagsOf(flags) }
   return resolveReferences(parseProperties(text, 'server.properties'), sources)
 }
 const textOf = async (...args: Parameters<typeof resolved>) =>
@@ -80,7 +75,7 @@ test('allow-lists limit the paths, the variables and the classes', async () => {
   )
 })
 
-test('a symbolic link causes a warning only if it leads out of allowed.paths', async () => {
+test('a symbolic link is refused only if it leads out of allowed.paths', async () => {
   // Kubernetes mounts a secret like this.
   const mount = join(folder, 'mount')
   mkdirSync(join(mount, '..version'), { recursive: true })
@@ -91,27 +86,22 @@ test('a symbolic link causes a warning only if it leads out of allowed.paths', a
   symlinkSync(folder, join(mount, 'parent'))
   const alias = join(folder, 'alias')
   symlinkSync(mount, alias)
-  const warningsOf = async (reference: string, allowed: string) => {
-    const warnings: string[] = []
-    const key = `config.providers.${reference.split(':')[0]}.param.allowed.paths`
-    await resolved(`\${${reference}}`, { [key]: allowed }, '', message => warnings.push(message))
-    return warnings
-  }
+  const read = (reference: string, allowed: string) =>
+    textOf(`\${${reference}}`, {
+      [`config.providers.${reference.split(':')[0]}.param.allowed.paths`]: allowed,
+    })
   for (const root of [mount, alias])
     for (const reference of [`file:${root}/inner:key`, `dir:${root}:inner`])
-      assert.deepEqual(await warningsOf(reference, `${folder}/absent,${root}`), [])
+      assert.match(await read(reference, `${folder}/absent,${root}`), /value/)
   for (const reference of [
     `file:${mount}/outer:billing`,
     `dir:${mount}:outer`,
     `dir:${mount}/parent:secrets`,
   ]) {
-    const [warning = ''] = await warningsOf(reference, mount)
-    assert.ok(
-      warning.startsWith(`server.properties:6: \${${reference}} is read from ${realpathSync(secrets)},`),
-      warning,
+    await assert.rejects(read(reference, mount), ({ message }: Error) =>
+      message.includes(`allowed.paths, to ${realpathSync(secrets)}. Fix: remove the link`),
     )
-    for (const allowed of ['', `${mount},${secrets}`])
-      assert.deepEqual(await warningsOf(reference, allowed), [])
+    for (const allowed of ['', `${mount},${secrets}`]) assert.notEqual(await read(reference, allowed), '')
   }
 })
 

@@ -83,13 +83,8 @@ test('a ticket is renewed after most of its lifetime, and always before it expir
   assert.equal(renewalDelayMs({}, 60_000, 0), 48_000)
 })
 
-test('a rule that only JavaScript accepts keeps its former meaning, and warns once', t => {
-  const warn = t.mock.method(process, 'emitWarning', () => {})
-  const nameBy = (rule: string) => parseAuthToLocal(rule)(parsePrincipal('jo.e@A.COM')!, 'A.COM')
-  for (const _ of ['start', 'login']) assert.equal(nameBy('RULE:[1:$1](\\jo\\Q.\\Ee)'), 'jo.e')
-  assert.equal(warn.mock.callCount(), 1)
-  assert.match(String(warn.mock.calls[0]!.arguments[0]), /it has \\j.* Fix: /)
-  assert.equal(nameBy('RULE:[1:$1]s/[[.]/_/'), 'jo_e')
-  assert.equal(nameBy('RULE:[1:$1]s/.+/$&$$/'), 'jo.e$')
-  assert.throws(() => nameBy('RULE:[1:$1](\\p{javaLowerCase}+)'), /is not supported/)
+test('a rule that only JavaScript accepts is refused, with its cause', () => {
+  assert.throws(() => parseAuthToLocal('RULE:[1:$1](\\jo\\Q.\\Ee)'), /it has \\j/)
+  assert.throws(() => parseAuthToLocal('RULE:[1:$1]s/.+/$&/'), /the replacement \$&/)
+  assert.throws(() => parseAuthToLocal('RULE:[1:$1](\\p{javaLowerCase}+)'), /is not supported/)
 })

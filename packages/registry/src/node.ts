@@ -2,7 +2,7 @@ import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { background, type Log } from '@vivarium/platform'
 import { within } from '@vivarium/platform/internal/base'
 import { errors } from './errors.ts'
-import type { Change } from './operations/change.ts'
+import { type Change, unchanged } from './operations/change.ts'
 import { ParsedSchemas } from './operations/parsed-schemas.ts'
 import type { SchemaEnv } from './operations/schema-env.ts'
 import type { Level, SchemaRecord } from './store/records.ts'
@@ -112,6 +112,7 @@ export class RegistryNode {
             : `${writer === null ? 'No instance' : `${writer.host}:${writer.port}`} is the leader`,
         )
         for (const wake of this.#waiting) wake()
+        if (isOwn) this.#completeDeletions()
       },
       revoked: async () => {
         this.#elected = null
@@ -121,6 +122,16 @@ export class RegistryNode {
     }
     this.#election = new Election(this.#cluster, identity, this.#options, events, this.#log)
     this.#electing = this.#election.run()
+  }
+
+  /** Adds the records that the deletions of another registry lack, before a compaction can undo them. */
+  #completeDeletions(): void {
+    if (this.env.state.deletions.safeguardsFor([]).length === 0) return
+    background(
+      this.write(() => unchanged(null)),
+      error =>
+        this.#log.warn(`Earlier deletions are completed with the next write: ${(error as Error).message}`),
+    )
   }
 
   /** Returns the leader: its address, or `self`. Waits for an election to finish; returns null on timeout. */
@@ -158,7 +169,8 @@ export class RegistryNode {
         await this.#untilRead(await this.#writer.claim(this.#options.timeoutMs))
         this.#isClaimed = true
       }
-      const { records, answer } = decide(this.env)
+      const { records: decided, answer } = decide(this.env)
+      const records = [...this.env.state.deletions.safeguardsFor(decided), ...decided]
       this.#unread = records
       const offset =
         records.length === 0

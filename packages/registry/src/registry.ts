@@ -66,6 +66,10 @@ export class SchemaRegistryServer implements AsyncDisposable {
       get trusted() {
         return serverTls?.trusted ?? null
       },
+      get identity() {
+        if (serverTls?.key == null || serverTls.clientAuth !== 'required') return null
+        return { key: serverTls.key, cert: serverTls.certificates.join('') }
+      },
       pause: ms => this.#cluster.pause(ms),
     })
     const bound: ListenerSettings[] = []

@@ -64,3 +64,19 @@ test('a topic written by Confluent’s registry can be read, and new records use
     ],
   ])
 })
+
+test('a permanent delete leaves the highest id in a record that Confluent’s registry skips', async () => {
+  await using cluster = await startCluster()
+  await using client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
+  const { server, url } = await startRegistry(cluster)
+  await ask(url, 'POST', '/subjects/orders-value/versions', { schema })
+  for (const query of ['', '?permanent=true']) await ask(url, 'DELETE', `/subjects/orders-value${query}`)
+  await server.stop()
+  const records: string[] = []
+  for await (const list of readTopics(client, [{ topic: '_schemas', last: 2 }], { untilEnd: true }))
+    records.push(...list.map(({ key, value }) => `${key} ${value}`))
+  assert.deepEqual(records, [
+    '{"keytype":"NOOP","highestIdOf":".","magic":0} {"id":1}',
+    '{"keytype":"SCHEMA","subject":"orders-value","version":1,"magic":1} null',
+  ])
+})

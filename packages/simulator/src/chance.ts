@@ -50,6 +50,12 @@ export class Chance {
     return list[this.below(list.length)]!
   }
 
+  /** Returns the items in a random order. */
+  shuffled<T>(list: readonly T[]): T[] {
+    const left = [...list]
+    return list.map(() => left.splice(this.below(left.length), 1)[0]!)
+  }
+
   bytes(count: number): Buffer {
     return Buffer.from(Array.from({ length: count }, () => this.below(256)))
   }

@@ -14,6 +14,8 @@ export class File {
   durable: Buffer = Buffer.alloc(0)
   /** The disk space that is allocated to the file in addition to its content. */
   allocatedBytes = 0
+  /** When a process last wrote to the open file, by its machine's clock. */
+  modifiedMs = 0
   /** Dirty writes, which are not durable yet, oldest first. */
   #dirty: Write[] = []
 

@@ -135,9 +135,10 @@ export class Machine {
     const chance = this.#chance
     if (!this.#isBooted) this.disk.install(bootIdFile, `${this.host}, boot ${++this.#boots}`)
     this.#isBooted = true
+    const clock = this.#clockOf(life)
     return {
-      clock: this.#clockOf(life),
-      disk: this.disk.accessFor(life),
+      clock,
+      disk: this.disk.accessFor(life, clock.wallMs),
       network: this.#network.accessFor(this.host, life),
       random: { below: bound => chance.below(bound), bytes: count => chance.bytes(count) },
     }

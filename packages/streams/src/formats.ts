@@ -32,6 +32,7 @@ export function windowed<K>(key: Format<K>, size: Duration): Format<Windowed<K>>
   const sizeMs = typeof size === 'number' ? size : toMs(size)
   return {
     name: `windowed ${key.name}`,
+    ...preparing(key, 8),
     serialize: ({ key: inner, start }) => Buffer.concat([key.serialize(inner), int64.serialize(start)]),
     placedBy: ({ key: inner }) => key.serialize(inner),
     deserialize: (buffer, from, to) => {
@@ -50,6 +51,7 @@ export function windowed<K>(key: Format<K>, size: Duration): Format<Windowed<K>>
 export function sessionKey<K>(key: Format<K>): Format<Windowed<K>> {
   return {
     name: `session ${key.name}`,
+    ...preparing(key, 16),
     serialize: ({ key: inner, start, end }) =>
       Buffer.concat([key.serialize(inner), int64.serialize(end), int64.serialize(start)]),
     placedBy: ({ key: inner }) => key.serialize(inner),
@@ -57,6 +59,19 @@ export function sessionKey<K>(key: Format<K>): Format<Windowed<K>> {
       key: key.deserialize(buffer, from, to - 16),
       start: int64.deserialize(buffer, to - 8, to),
       end: int64.deserialize(buffer, to - 16, to - 8),
+    }),
+  }
+}
+
+/** Loads the schemas of a key that is followed by `timeBytes` bytes. */
+function preparing<K>(
+  key: Format<K>,
+  timeBytes: number,
+): Pick<Format<K>, 'prepareSerialize' | 'prepareDeserialize'> {
+  return {
+    ...(key.prepareSerialize && { prepareSerialize: () => key.prepareSerialize!() }),
+    ...(key.prepareDeserialize && {
+      prepareDeserialize: (bytes, start, end) => key.prepareDeserialize!(bytes, start, end - timeBytes),
     }),
   }
 }

@@ -77,6 +77,7 @@ export type {
   StartOptions,
   StreamsEvent,
 } from './runtime/options.ts'
+export type { Risk } from './runtime/risks.ts'
 export type { Staleness } from './runtime/state-reader.ts'
 export type { Reading } from './start/reading.ts'
 export type { Running, TaskStatus } from './start/running.ts'

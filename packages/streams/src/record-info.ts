@@ -34,6 +34,6 @@ export interface MutableRecordInfo extends RecordInfo {
   offset: number
   timestampMs: number
   headers: readonly Header[]
-  /** @internal Null if no step needs it, or if an earlier release has repartitioned the record. */
+  /** @internal Null if no step needs it, or if the repartitioned record does not carry it. */
   sourcePosition: SourcePosition | null
 }

@@ -148,7 +148,9 @@ export class Task implements TaskContext {
       const built = node.operator.build(this, toAll(targets), node)
       handlers.set(node, hasHistory && !node.operator.takesOutdated ? built.map(onlyLatest) : built)
     }
-    const tables = new Set(nodes.flatMap(({ operator }) => operator.stores ?? []).map(spec => spec.changelog))
+    const tables = new Set(
+      nodes.flatMap(({ operator }) => operator.stores ?? []).map(spec => (spec.source ?? spec).changelog),
+    )
     for (const node of nodes) {
       if (node.source === null) continue
       const isLimited = node.source.internal === null && !node.source.topics.some(topic => tables.has(topic))

@@ -1,4 +1,5 @@
 import type { Header } from '@vivarium/kafka-client'
+import { type SchemaRegistry, schemasInMemory, withStandIn } from '@vivarium/kafka-client/internal'
 import { Fifo, type Timer } from '@vivarium/platform'
 import { pushTo } from '@vivarium/platform/internal/base'
 import type { App } from './app.ts'
@@ -34,6 +35,13 @@ interface Sent {
  * been processed, except for those that wait for asynchronous steps. Every topic has one partition.
  */
 export class TestDriver {
+  /**
+   * Stands in for every registry that the application names with `schemaRegistry(url)`. A format that is declared
+   * without a schema needs one here.
+   *
+   * @example driver.schemas.register('names-value', '"string"')
+   */
+  readonly schemas: SchemaRegistry = schemasInMemory()
   #tasks: { task: Task; nodes: readonly Node[]; engine: MemoryEngine }[]
   readonly #globals: Task
   readonly #domains: readonly TimeDomain[]
@@ -114,12 +122,12 @@ export class TestDriver {
   ): void {
     if (this.#readerOf(topic.name) === undefined)
       throw new TypeError(`the application does not read topic '${topic.name}'`)
-    const sent = {
+    const sent = this.#withSchemas(() => ({
       key: key === null ? null : topic.key.serialize(key),
       value: value === null ? null : topic.value.serialize(value),
       timestampMs: atMs,
       headers,
-    }
+    }))
     this.#queue.push({ topic: topic.name, sent })
     this.#drain()
   }
@@ -129,7 +137,7 @@ export class TestDriver {
     for (let task = this.#waiting; task !== undefined; task = this.#waiting) {
       task.noInput()
       await task.nextCallResult()
-      while (task.hasCallResults) task.forwardCallResult()
+      while (task.hasCallResults) this.#withSchemas(() => task.forwardCallResult())
       this.#drain()
     }
   }
@@ -143,7 +151,9 @@ export class TestDriver {
     const written = this.#written.get(topic.name) ?? []
     this.#written.delete(topic.name)
     const parse = <T>(format: Topic<K, T>['value'], bytes: Uint8Array | null) =>
-      bytes === null ? (null as T) : format.deserialize(Buffer.from(bytes), 0, bytes.length)
+      bytes === null
+        ? (null as T)
+        : this.#withSchemas(() => format.deserialize(Buffer.from(bytes), 0, bytes.length))
     return written.map(({ key, value, timestampMs, headers }) => ({
       key: parse(topic.key as never, key) as K,
       value: parse(topic.value, value),
@@ -164,7 +174,7 @@ export class TestDriver {
    */
   advance(duration: Duration): void {
     this.#nowMs += toMs(duration)
-    for (const { task } of this.#tasks) task.tick()
+    for (const { task } of this.#tasks) this.#withSchemas(() => task.tick())
     this.#drain()
   }
 
@@ -177,6 +187,11 @@ export class TestDriver {
   restart(): void {
     if (this.#waiting !== undefined)
       throw new Error('asynchronous calls are pending; call `await driver.settle()` before the restart')
+    this.#withSchemas(() => this.#restoreTasks())
+    this.#drain()
+  }
+
+  #restoreTasks(): void {
     this.#tasks = this.#tasks.map(({ task, nodes, engine }) => {
       task.flush()
       task.watermarks.report()
@@ -192,7 +207,6 @@ export class TestDriver {
       const notes = Array.from(task.notes, ([name, { value }]) => [name, value] as const)
       return this.#start(nodes, restored, new Map(notes))
     })
-    this.#drain()
   }
 
   /**
@@ -205,7 +219,12 @@ export class TestDriver {
     const { store } = table
     const task = this.#tasks.find(candidate => store !== null && candidate.task.stores.has(store.name))?.task
     if (store === null || task === undefined) throw new TypeError(notMaterialized)
-    return openReader(task, store)
+    const reader = openReader<K, V>(task, store)
+    return {
+      get: (...args) => this.#withSchemas(() => reader.get(...args)),
+      entries: (...args) => this.#withSchemas(() => reader.entries(...args)),
+      page: (...args) => this.#withSchemas(() => reader.page(...args)),
+    }
   }
 
   /** Number of dropped records so far: late ones, and those without a key or value that a step needs. */
@@ -216,9 +235,15 @@ export class TestDriver {
     return sum
   }
 
+  #withSchemas<T>(act: () => T): T {
+    return withStandIn(this.schemas, act)
+  }
+
   #drain(): void {
-    do this.#deliver()
-    while (this.#exchangeWatermarks())
+    this.#withSchemas(() => {
+      do this.#deliver()
+      while (this.#exchangeWatermarks())
+    })
     // Every step has now seen the records from the future, which must not close the windows of later records.
     for (const { task } of this.#tasks)
       for (const domain of this.#domains) task.watermarks.forgetFuture(domain, Number.POSITIVE_INFINITY)

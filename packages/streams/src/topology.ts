@@ -1,3 +1,5 @@
+import type { WriteFormat } from './formats.ts'
+import { isInternalName } from './own-topics.ts'
 import type { InternalFormats } from './serdes/internal-formats.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import type { Node } from './step.ts'
@@ -21,10 +23,18 @@ export class Topology {
   /** @internal */
   readonly timeDomains: readonly TimeDomain[]
   /** @internal */
-  readonly formats: Pick<InternalFormats, 'warn'> | undefined
+  readonly formats: Pick<InternalFormats, 'warn' | 'written'> | undefined
+  /** @internal The warnings that an instance gives once at its start. */
+  readonly notices: readonly string[]
 
-  constructor(applicationId: string, nodes: readonly Node[], formats?: { warn(message: string): void }) {
+  constructor(
+    applicationId: string,
+    nodes: readonly Node[],
+    formats?: { warn(message: string): void; written: Set<WriteFormat<unknown>> },
+    notices: readonly string[] = [],
+  ) {
     this.formats = formats
+    this.notices = notices
     this.applicationId = applicationId
     this.nodes = nodes
     this.globalNodes = nodes.filter(isGlobal)
@@ -54,10 +64,8 @@ export function matching(topology: Topology, pattern: RegExp, names: readonly st
   return names.filter(name => name.search(pattern) >= 0 && isInput(name)).sort()
 }
 
-/** Recognizes the internal topics of all deployments of an application by their names, as the reset tools do. */
 export function isInternalTopic({ applicationId }: Topology, name: string): boolean {
-  const suffix = /-(changelog|repartition|subscription-registration-topic|subscription-response-topic)$/
-  return name.startsWith(`${applicationId}-`) && suffix.test(name)
+  return isInternalName(applicationId, name)
 }
 
 function isGlobal({ source, inputs }: Node): boolean {

@@ -43,8 +43,13 @@ test('the error for a missing or misplaced argument names that argument', () => 
       ['j', stream, f],
       /join\(name, stream, within, combine\): 'within' must be a join window/,
     ],
-    [stream, 'join', ['j', stream, tumbling('1m'), f], /'within' .* but is a window/],
-    [stream, 'leftJoin', ['j', table, within('1m'), f], /leftJoin\(name, table, combine\): 'combine'/],
+    [stream, 'join', ['j', stream, tumbling('1m', { grace: 0 }), f], /'within' .* but is a window/],
+    [
+      stream,
+      'leftJoin',
+      ['j', table, within('1m', { grace: 0 }), f],
+      /leftJoin\(name, table, combine\): 'combine'/,
+    ],
     [stream, 'join', ['j', global, f], /globalTable, select, combine\): 'combine' .* but is missing/],
     [stream, 'outerJoin', ['j', stream, f], /outerJoin\(name, stream, within, combine\): 'within'/],
     [stream, 'merge', [table], /'stream' must be a stream, but is a table/],
@@ -64,7 +69,12 @@ test('the error for a missing or misplaced argument names that argument', () => 
     [grouped, 'count', [], /count\(name\): 'name' .* but is missing/],
     [grouped, 'aggregate', ['sum', f, f], /aggregate\(name, \{ start, add \}\): 'start'/],
     [grouped, 'window', ['5m'], /window\(windows\): 'windows' must be a window such as/],
-    [grouped.window(tumbling('1m')), 'reduce', [f], /reduce\(name, combine\): 'name' .* but is a function/],
+    [
+      grouped.window(tumbling('1m', { grace: 0 })),
+      'reduce',
+      [f],
+      /reduce\(name, combine\): 'name' .* but is a function/,
+    ],
     [shop, 'stream', ['orders'], /stream\(topic\): 'topic'/],
   ]
   for (const [target, operation, given, message] of cases)

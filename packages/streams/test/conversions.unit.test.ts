@@ -1,8 +1,22 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { z } from 'zod'
-import { type App, app, json, type Stream, store, testDriver, text, topic, within } from '../src/index.ts'
+import {
+  type App,
+  app,
+  bytes,
+  type Format,
+  json,
+  type Stream,
+  store,
+  testDriver,
+  text,
+  topic,
+  within,
+} from '../src/index.ts'
 import { validatedOnce } from '../src/serdes/converted-json.ts'
+import { InternalFormats } from '../src/serdes/internal-formats.ts'
+import { storedJson } from '../src/serdes/stored-json.ts'
 
 const cents = z.number().transform(euros => euros * 100)
 const written = topic('orders', { value: json<unknown>() })
@@ -42,7 +56,8 @@ const paths: Record<string, Path> = {
   'a table of a stream': (shop, orders, probed) => probed.join('j', shop.stream(orders).toTable('t'), second),
   'a reduction': (shop, orders, probed) =>
     probed.join('j', shop.stream(orders).groupByKey().reduce('r', second), second),
-  'a join window': (shop, orders, probed) => probed.join('j', shop.stream(orders), within('1h'), second),
+  'a join window': (shop, orders, probed) =>
+    probed.join('j', shop.stream(orders), within('1h', { grace: 0 }), second),
   'a foreign-key join': (shop, orders, probed) =>
     probed
       .toTable('t')
@@ -99,6 +114,16 @@ test('a value is validated only at its source', () => {
   assert.equal(validations, 1)
 })
 
+test('the step that writes an invalid result fails, and not its reader', () => {
+  const shop = app('shop')
+  const shares = topic('shares', { value: json(z.object({ share: z.number().max(1) })) })
+  shop
+    .stream(probes)
+    .mapValues(value => ({ share: value.length }))
+    .to(shares)
+  assert.throws(() => testDriver(shop).send(probes, 'ann', 'ann'), /at share/)
+})
+
 test('a key is converted once', () => {
   const shop = app('shop')
   const prices = topic('prices', { key: json(cents), value: text })
@@ -117,17 +142,100 @@ test('this release and release 0.2 read the values that the other has stored', (
   }
 })
 
-test('a value that loses its type causes one warning, however rare it is, and is still processed', () => {
+function keeping(value: unknown) {
   const shop = app('shop')
   const latest = shop
     .stream(probes)
-    .mapValues(state => ({ paid: { at: state === 'paid' ? placedAt : null } }))
+    .mapValues(state => ({ kept: state === 'rare' ? value : null }))
     .keyBy(() => 'all')
     .toTable('latest')
   const warnings = warningsOf(shop)
   const driver = testDriver(shop)
-  for (const state of [...Array(500).fill('open'), 'paid', 'paid']) driver.send(probes, 'ann', state)
-  assert.equal(warnings.length, 1)
-  assert.match(warnings[0]!, /'latest'.* value\.paid\.at is written as Date and read back as string\. Use /)
-  assert.deepEqual(driver.table(latest).get('all'), { paid: { at: placedAt.toISOString() } })
+  for (const state of [...Array(500).fill('usual'), 'rare', 'rare']) driver.send(probes, 'ann', state)
+  driver.restart()
+  return { kept: driver.table(latest).get('all')!.kept, warnings }
+}
+
+test('state and repartition topics give back numbers, bigints and Dates as such', () => {
+  const lookalikes = ['12E0', 'Z\\u005A', placedAt.toISOString()]
+  const value = [2 ** 60, -1e21, 5n, -(2n ** 70n), Number.NEGATIVE_INFINITY, placedAt, ...lookalikes]
+  assert.deepEqual(keeping(value), { kept: value, warnings: [] })
+})
+
+test('a large number that release 0.6 has stored stays a number, and that release reads the new spellings', () => {
+  const old = Buffer.from(JSON.stringify({ sum: 2 ** 60 }))
+  for (const format of [storedJson, validatedOnce(json<unknown>(z.object({ sum: z.number() })))])
+    assert.deepEqual(format.deserialize(old, 0, old.length), { sum: 2 ** 60 })
+  assert.deepEqual(JSON.parse(`${storedJson.serialize([5n, placedAt])}`), [5, placedAt.toISOString()])
+})
+
+/** Returns the keys as they come out of a repartition and a store, and the warnings. */
+function keysAfterCounting(key: Format<unknown>, keys: readonly unknown[]) {
+  const indexes = topic('indexes', { value: json<number>() })
+  const shop = app('shop')
+  const counts = shop
+    .stream(indexes)
+    .groupBy(index => keys[index], key)
+    .count('counts')
+  const warnings = warningsOf(shop)
+  const driver = testDriver(shop)
+  for (const index of keys.keys()) driver.send(indexes, 'k', index)
+  const stored = driver.table(counts).entries()
+  return { keys: new Set(stored.map(entry => entry.key)), warnings }
+}
+
+test('a long integer in a JSON key returns as the number or the bigint that it was', () => {
+  const ids = [10n ** 18n, 10n ** 18n + 1n]
+  assert.deepEqual(keysAfterCounting(json(), ids), { keys: new Set(ids), warnings: [] })
+  for (const keys of [[2 ** 60, -1e18, 1e21, 5], ids.map(id => ({ id, atNs: 1e18 }))]) {
+    const counted = keysAfterCounting(json(), keys)
+    assert.deepEqual(counted.keys, new Set<unknown>(keys))
+    assert.match(
+      counted.warnings.join('\n'),
+      /^step .* a number beyond 2\^53 .* a schema that asks for a number.*$/,
+    )
+  }
+})
+
+test('with a schema, a key that release 0.6 has stored returns as a number before any is written', () => {
+  const old = Buffer.from(JSON.stringify(2 ** 60))
+  const format = new InternalFormats().forKeys(json<unknown>(z.number()), 'counts')
+  assert.equal(format.deserialize(old, 0, old.length), 2 ** 60)
+  assert.deepEqual(format.serialize(2 ** 60), old)
+})
+
+test('a value that would lose data is refused, however rare it is', () => {
+  assert.throws(
+    () => keeping(Buffer.from('a')),
+    /value\.kept is written as Buffer and read back as plain object\. Use/,
+  )
+  assert.throws(() => keeping(Number.NaN), /JSON cannot hold NaN in 'kept'/)
+})
+
+test('a value that only loses its class causes a warning, and is still processed', () => {
+  const { kept, warnings } = keeping(new Price(5))
+  assert.deepEqual([kept, warnings.length], [{ cents: 5 }, 1])
+  assert.match(
+    warnings[0]!,
+    /'latest'.* value\.kept is written as Price and read back as plain object\. Use /,
+  )
+})
+
+test('long ids and binary keys stay distinct in a table, and pass a filter unchanged', () => {
+  const raw = (name: string) => topic(name, { key: bytes, value: text })
+  const shop = app('shop')
+  const rows = shop.table(topic('orders', { value: json<{ id: bigint }>() }))
+  rows
+    .toStream()
+    .filter(() => true)
+    .repartition('mixed')
+    .to(topic('copies', { value: json() }))
+  const driver = testDriver(shop)
+  const sent = [0, 1, 2].map(i => [Buffer.of(0x80 + i), `{"id":179012345678901234${i}}`] as const)
+  for (const [key, value] of sent) driver.send(raw('orders'), key, value)
+  assert.deepEqual(
+    driver.read(raw('copies')).map(({ key, value }) => [key, value]),
+    sent,
+  )
+  assert.equal(driver.table(rows).entries().length, 3)
 })

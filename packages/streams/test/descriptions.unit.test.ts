@@ -35,7 +35,7 @@ const counted = (windows: object) => (words: Words) =>
 const joined =
   (kind: 'join' | 'leftJoin', ms: number): Step =>
   (words, others) =>
-    words[kind as 'join']('step', others, within(ms), one)
+    words[kind as 'join']('step', others, within(ms, { grace: 0 }), one)
 
 function conflicts(before: Step, after: Step): boolean {
   const [stored, wanted] = [before, after].map(step => {
@@ -47,8 +47,14 @@ function conflicts(before: Step, after: Step): boolean {
 }
 
 const compatible: Record<string, [Step, Step]> = {
-  'another grace period': [counted(tumbling(10)), counted(tumbling(10, { grace: 5, keep: 100 }))],
-  'the same windows by another name': [counted(tumbling(10)), counted(hopping(10, 10))],
+  'another grace period': [
+    counted(tumbling(10, { grace: 0 })),
+    counted(tumbling(10, { grace: 5, keep: 100 })),
+  ],
+  'the same windows by another name': [
+    counted(tumbling(10, { grace: 0 })),
+    counted(hopping(10, 10, { grace: 0 })),
+  ],
   "a statistic in place of the user's own sum": [aggregate(own), aggregate(sum(one))],
   'a shorter ranking': [aggregate(top(5, one)), aggregate(top(3, one))],
   'a summary with fewer fields': [
@@ -60,9 +66,9 @@ const compatible: Record<string, [Step, Step]> = {
 }
 
 const incompatible: Record<string, [Step, Step]> = {
-  'another advance': [counted(hopping(10, 5)), counted(hopping(10, 2))],
-  'another kind of window': [counted(session(10)), counted(sliding(10))],
-  'a window for a total': [words => words.groupByKey().count('step'), counted(tumbling(10))],
+  'another advance': [counted(hopping(10, 5, { grace: 0 })), counted(hopping(10, 2, { grace: 0 }))],
+  'another kind of window': [counted(session(10, { grace: 0 })), counted(sliding(10, { grace: 0 }))],
+  'a window for a total': [words => words.groupByKey().count('step'), counted(tumbling(10, { grace: 0 }))],
   'a maximum in place of a sum': [aggregate(sum(one)), aggregate(max(one))],
   "a mean in place of the user's own sum": [aggregate(own), aggregate(mean(one))],
   'a longer ranking': [aggregate(top(3, one)), aggregate(top(10, one))],

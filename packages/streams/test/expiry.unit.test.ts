@@ -97,7 +97,7 @@ test('a record that is moved to its deadline counts in that window, and makes no
     .stream(due)
     .withTimestamp(dueMs => dueMs)
     .groupByKey()
-    .window(tumbling(100, { keep: '1h' }))
+    .window(tumbling(100, { grace: 0, keep: '1h' }))
     .count('due')
   const driver = testDriver(shop)
   driver.send(due, 'ann', 950, 10)

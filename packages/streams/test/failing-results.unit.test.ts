@@ -22,19 +22,20 @@ const steps: Record<string, Due> = {
   'tumbling windows': clicked =>
     clicked
       .groupByKey()
-      .window(tumbling(10, { emit: 'close' }))
+      .window(tumbling(10, { grace: 0, emit: 'close' }))
       .count('counts')
       .toStream()
       .keyBy((_, { key }) => key),
   sessions: clicked =>
     clicked
       .groupByKey()
-      .window(session(10, { emit: 'close' }))
+      .window(session(10, { grace: 0, emit: 'close' }))
       .count('counts')
       .toStream()
       .keyBy((_, { key }) => key),
   'rows that were held back': clicked => clicked.groupByKey().count('counts').suppress('calm', 10).toStream(),
-  'records without a partner': (clicked, ordered) => clicked.leftJoin('bought', ordered, within(10), () => 1),
+  'records without a partner': (clicked, ordered) =>
+    clicked.leftJoin('bought', ordered, within(10, { grace: 0 }), () => 1),
 }
 
 for (const [name, due] of Object.entries(steps))

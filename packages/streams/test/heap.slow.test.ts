@@ -17,7 +17,7 @@ const collectGarbage = runInNewContext('gc') as () => void
 
 type Words = Stream<string, string>
 const records = 45_000
-const closing = { emit: 'close' } as const
+const closing = { grace: 0, emit: 'close' } as const
 
 interface Case {
   keys: number
@@ -40,7 +40,7 @@ const cases: Record<string, Case> = {
   },
   'many unmatched records': {
     keys: records,
-    build: (words, others) => words.leftJoin('step', others, within('1h'), word => word),
+    build: (words, others) => words.leftJoin('step', others, within('1h', { grace: 0 }), word => word),
   },
   'many suppressed rows': {
     keys: records,

@@ -76,7 +76,7 @@ type Words = Stream<string, string>
 
 const steps: Record<string, (words: Words, others: Words) => void> = {
   'a count': words => words.groupByKey().count('step'),
-  'a join': (words, others) => words.join('step', others, within('1h'), word => word),
+  'a join': (words, others) => words.join('step', others, within('1h', { grace: 0 }), word => word),
 }
 
 for (const [name, build] of Object.entries(steps))

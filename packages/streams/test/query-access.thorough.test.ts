@@ -105,6 +105,17 @@ test('options that would leave the tables open by mistake are rejected', async (
   await assert.rejects(start('wrong', { allowedOrigins: ['shop.example'] }), /is not an origin/)
 })
 
+test('a query port beyond loopback needs a token', async () => {
+  await assert.rejects(start('exposed', { host: '0.0.0.0' }), /queries\.token is missing/)
+  await using running = await start('exposed', {
+    host: '0.0.0.0',
+    advertisedHost: '127.0.0.1',
+    token: 'secret',
+  })
+  assert.equal((await answerOf(running.address, {})).statusCode, 401)
+  assert.equal((await answerOf(running.address, { authorization: 'Bearer secret' })).statusCode, 200)
+})
+
 test('instances that advertise the same address say so, instead of querying themselves', async () => {
   await using first = await start('twins', {})
   await using second = await start('twins', { advertisedPort: Number(first.address!.split(':')[1]) })

@@ -168,7 +168,7 @@ test('a session with idle stays open for its gap, and has one final result', () 
   shop
     .stream(orders)
     .groupByKey()
-    .window(session('30m', { emit: 'close', idle: '5s' }))
+    .window(session('30m', { grace: 0, emit: 'close', idle: '5s' }))
     .count('visits')
     .toStream()
     .map((count, { key }) => [key, `${count}`])

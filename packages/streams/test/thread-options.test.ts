@@ -13,6 +13,8 @@ test('threads get their OAuth tokens from the function of the main thread', asyn
   await using servers = await InspectableCluster.start(1, [
     'listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0',
     'sasl.enabled.mechanisms=OAUTHBEARER',
+    'transaction.state.log.replication.factor=1',
+    'transaction.state.log.min.isr=1',
     ...provider.brokerSettings,
   ])
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap })

@@ -35,7 +35,7 @@ function drive(build: (application: App) => Stream<string, string>) {
 function counted<K, V>(records: Stream<K, V>, name = 'counts'): Stream<string, string> {
   return records
     .groupBy(() => 'all')
-    .window(tumbling(10, { emit: 'close' }))
+    .window(tumbling(10, { grace: 0, emit: 'close' }))
     .count(name)
     .toStream()
     .map((count, { key, start }) => [key, `${start}:${count}`])
@@ -47,7 +47,7 @@ test('the final results of a window are not late for the next window', () => {
       shop
         .stream(left)
         .groupByKey()
-        .window(tumbling(100, { emit: 'close' }))
+        .window(tumbling(100, { grace: 0, emit: 'close' }))
         .count('long')
         .toStream(),
     ),
@@ -74,7 +74,7 @@ test('a record that is filtered out makes no record late for a window that emits
       .stream(left)
       .filter(value => value === 'good')
       .groupByKey()
-      .window(tumbling(10))
+      .window(tumbling(10, { grace: 0 }))
       .count('counts')
       .toStream()
       .map((count, { key }) => [key, `${count}`]),
@@ -96,7 +96,7 @@ test('the timestamps of a table do not close the windows of a stream that looks 
 test('a stream that is ahead does not close the windows that only its join partner feeds', () => {
   const { driver, results } = drive(shop => {
     const records = shop.stream(left)
-    records.join('pairs', shop.stream(right), within(5), value => value)
+    records.join('pairs', shop.stream(right), within(5, { grace: 0 }), value => value)
     return counted(records)
   })
   driver.send(right, 'a', '', 1_000)
@@ -139,7 +139,12 @@ test('the timers of a processor run although a later processor shares its store'
   assert.deepEqual(results(), ['1', '10'])
 })
 
-for (const windows of [tumbling(10), hopping(10, 5), sliding(10), session(10)])
+for (const windows of [
+  tumbling(10, { grace: 0 }),
+  hopping(10, 5, { grace: 0 }),
+  sliding(10, { grace: 0 }),
+  session(10, { grace: 0 }),
+])
   test(`a record that is late for ${windows.type} windows appears once in the stream of late records`, () => {
     const { driver } = drive(shop => {
       const grouped = shop.stream(left).groupBy(value => value)
@@ -154,7 +159,10 @@ for (const windows of [tumbling(10), hopping(10, 5), sliding(10), session(10)])
   })
 
 test('late records need the name of an aggregation of the same windows', () => {
-  const windowed = app('app').stream(left).groupByKey().window(tumbling(10))
+  const windowed = app('app')
+    .stream(left)
+    .groupByKey()
+    .window(tumbling(10, { grace: 0 }))
   windowed.count('counts')
   assert.throws(() => windowed.late('sums'), /late\('sums'\) .* 'counts'/)
 })
@@ -204,7 +212,7 @@ test('the time of a step never goes back, and is passed on only after the result
 test('a late record of a join is counted, and appears among the late records of its input', () => {
   const { driver, results } = drive(shop => {
     const [orders, payments] = [shop.stream(left), shop.stream(right)]
-    orders.keyBy((_, key) => key).join('pairs', payments, within(5), value => value)
+    orders.keyBy((_, key) => key).join('pairs', payments, within(5, { grace: 0 }), value => value)
     return orders.late('pairs')
   })
   driver.send(left, 'a', 'in time', 100)
@@ -228,7 +236,7 @@ test('a versioned table and a window store offer the records that are too old fo
   assert.deepEqual([results().sort(), driver.dropped.late], [['old', 'old version'], 2])
 })
 
-for (const windows of [tumbling, sliding, session].map(kind => kind(10, { emit: 'close' })))
+for (const windows of [tumbling, sliding, session].map(kind => kind(10, { grace: 0, emit: 'close' })))
   test(`a record from the future closes the open ${windows.type} windows, but no later ones`, () => {
     const { driver, results } = drive(shop =>
       shop

@@ -63,7 +63,7 @@ test('windows that expire while they wait never reach the disk', () => {
   shop
     .stream(topic('words', { value: text }))
     .groupByKey()
-    .window(tumbling('1s', { emit: 'close' }))
+    .window(tumbling('1s', { grace: 0, emit: 'close' }))
     .count('counts')
     .toStream()
     .peek(() => results++)

@@ -13,8 +13,17 @@ import { nodeDisk, nodeRandom } from '@vivarium/platform/node'
 import type { MovableClock } from './movable-clock.ts'
 import { type Activity, ProcessLife } from './process-life.ts'
 import { type Dialect, type Fault, Faults, RequestGate } from './request-gate.ts'
+import { warnOfUnknownOptions } from './unknown-options.ts'
 import type { Wire } from './wire.ts'
 import type { Endpoint, Wiring } from './wiring.ts'
+
+const faultOptionNames: Record<keyof Fault, true> = {
+  error: true,
+  delayMs: true,
+  disconnect: true,
+  dropResponse: true,
+  times: true,
+}
 
 /** Objects that all members of a cluster share. */
 export interface Surroundings {
@@ -191,6 +200,7 @@ export abstract class Member<Request extends string = string> implements Endpoin
    */
   inject(request: Request, fault: Fault): () => void {
     const { requests, errors } = this.known
+    warnOfUnknownOptions('a fault', fault, faultOptionNames)
     if (!requests.has(request))
       throw new Error(`unknown request ${request}; use one of ${[...requests].join(', ')}`)
     if (fault.error !== undefined && !errors.has(fault.error))

@@ -39,10 +39,10 @@ for (const [name, bug] of all.filter(([name]) => twinRuns > 0 || sample.test(nam
 test('a seed that exposes a stale cache after a rebalance passes once the program is fixed', async () => {
   const bug = consumerBugs['a cache outlives the assignment of its partition']!
   await assert.rejects(
-    simulate({ seed: '6' }, sim => bug.test(sim, false)),
+    simulate({ seed: '10' }, sim => bug.test(sim, false)),
     /without any fault: Expected/,
   )
-  await simulate({ seed: '6' }, sim => bug.test(sim, true))
+  await simulate({ seed: '10' }, sim => bug.test(sim, true))
 })
 
 // Regression tests: with these seeds, a corrected program exposed a bug in Vivarium's consumer.

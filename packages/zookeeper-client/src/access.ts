@@ -15,7 +15,7 @@ import {
   readKerberosOptions,
   trustFlags,
 } from '@vivarium/platform/internal'
-import type { Credentials } from '@vivarium/zookeeper-protocol'
+import { type Acl, type Credentials, openAcl } from '@vivarium/zookeeper-protocol'
 
 /** Credentials and TLS of a client, as options for `ZooKeeper`. */
 export interface ClientAccess {
@@ -25,6 +25,8 @@ export interface ClientAccess {
   readonly kerberos?: KerberosOptions
   /** Reads the key stores; null: no TLS. */
   readonly tls: (() => Promise<TlsClient>) | null
+  /** As in Apache's brokers and tools, a znode is open unless its creator names an ACL. */
+  readonly acl?: readonly Acl[]
 }
 
 type Properties = ReadonlyMap<string, Property>
@@ -58,7 +60,7 @@ export async function readAccess(properties: Properties, readFile: ReadFile): Pr
   const usesTls = properties.get(`${tlsPrefix}client.enable`) ?? properties.get(tlsKey)
   const tls = isTrue(usesTls) ? () => readTls(properties, readFile) : null
   await tls?.()
-  return { ...(await readCredentials(properties, readFile)), tls }
+  return { ...(await readCredentials(properties, readFile)), tls, acl: openAcl }
 }
 
 async function readCredentials(

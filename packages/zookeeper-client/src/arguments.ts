@@ -73,7 +73,7 @@ export function checkNumber(value: unknown, min: number, name: string): void {
 
 /** Throws unless the value is text that can name a znode. */
 export function checkName(value: unknown, name: string): void {
-  // Numbers, such as process ids, are accepted as names for backward compatibility.
+  // Numbers, such as process ids, are accepted as names too.
   if (typeof value === 'number' || (typeof value === 'string' && value !== '')) return
   throw new TypeError(`${name} is ${describe(value)}; it takes a string that is not empty`)
 }

@@ -22,7 +22,7 @@ type Mode = 'persistent' | 'ephemeral' | 'persistent-sequential' | 'ephemeral-se
 export interface CreateOptions {
   /** Default: persistent. */
   mode?: Mode | undefined
-  /** The ACL. Default: all permissions for everyone. */
+  /** The ACL. Default: see the client's option `acl`. */
   acl?: readonly Acl[] | undefined
   /** Deletes a persistent znode if it has no children and has not changed for this long. */
   ttlMs?: number | undefined

@@ -1,5 +1,5 @@
 export type { KerberosOptions } from '@vivarium/platform'
-export { type Credentials, errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
+export { type Credentials, errorCode, openAcl, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 export { type ClientAccess, isAccessFlag, readAccess } from './access.ts'
 export type { Logger } from './client-log.ts'
 export type { ZooKeeperOptions } from './client-options.ts'

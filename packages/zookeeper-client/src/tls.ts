@@ -21,6 +21,10 @@ export function overTls(network: Network, tls: ClientTls | boolean | undefined):
   })
 }
 
+export function mayHaveCertificate(tls: ClientTls | boolean | undefined): boolean {
+  return typeof tls === 'function' || (typeof tls === 'object' && tls?.cert !== undefined)
+}
+
 function clientOf({ ca, cert, key }: TlsOptions): TlsClient {
   return {
     key: key ?? null,

@@ -37,7 +37,7 @@ export const opCode = {
 
 /**
  * The opcodes of requests that Apache's servers do not support. Vivarium's servers accept these requests only
- * if `extensions.enabled` is set (docs/reference/extensions.md).
+ * if `extensions.enabled` is set (see the README of this package).
  */
 export const extensionOpCode = {
   /**

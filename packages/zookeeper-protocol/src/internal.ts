@@ -1,3 +1,4 @@
+export { epochRequestPath, maxRequestedEpoch, requestedEpoch } from './epoch-request.ts'
 export {
   encodeFailoverQuestion,
   type FailoverTerms,
@@ -6,6 +7,7 @@ export {
   failoverXid,
   readFailoverQuestion,
 } from './failover.ts'
+export { permissionLetters, permissionsByLetter } from './permission-letters.ts'
 export {
   describeSequence,
   highSequenceNumber,

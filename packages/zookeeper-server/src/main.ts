@@ -1,4 +1,5 @@
 import { resolve } from 'node:path'
+import { runIfLogThread, ServedLog } from '@vivarium/log-feed'
 import {
   type Address,
   background,
@@ -20,9 +21,7 @@ import {
   openAppenders,
   renewCertificates,
   rotatingSink,
-  runIfLogThread,
   runUntilSignal,
-  ServedLog,
   setStartLevels,
   unsupportedVariableNotes,
   warnIfQuiet,
@@ -40,7 +39,7 @@ import {
   processMetrics,
   serveOperatorPages,
 } from '@vivarium/platform/node'
-import { adminPage } from './admin/admin-pages.ts'
+import { adminPage, isLessProtected } from './admin/admin-pages.ts'
 import { RestoreCommand } from './admin/restore-command.ts'
 import { SnapshotCommand } from './admin/snapshot-command.ts'
 import { auditLogger, loggersFor, monitoredLoggers } from './loggers.ts'
@@ -180,12 +179,13 @@ async function servePages(server: ZooKeeperServer, settings: ServerSettings): Pr
   if (values['admin.enableServer']) {
     const address = { host: values['admin.serverAddress'], port: values['admin.serverPort'] }
     const commandUrl = values['admin.commandURL']
+    const hasOnlyFigures = isLessProtected(settings)
     const snapshots = new SnapshotCommand(server, settings, { clock: nodeClock, disk: nodeDisk })
     const restores = new RestoreCommand(server, settings, nodeClock)
     const served = {
       ...pages,
       page: (path: string, request: PageRequest) =>
-        snapshots.page(path, request) ?? adminPage(path, commandUrl, server.view),
+        snapshots.page(path, request) ?? adminPage(path, commandUrl, server.view, { hasOnlyFigures }),
       post: (path: string, request: PageRequest, body: AsyncIterable<Buffer>) =>
         restores.page(path, request, body),
     }

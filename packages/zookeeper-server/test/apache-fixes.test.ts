@@ -74,18 +74,11 @@ test('a multiRead beyond the configured limits is refused, and the client falls 
   assert.equal(await zk.readAtomically(['/a', '/b', '/c', '/d']), null)
 })
 
-test('without limits, a multiRead that Apache would refuse is answered, with one warning', async () => {
+test('without limits, a multiRead that Apache would refuse is answered', async () => {
   await using zookeeper = await startServer()
   await using client = await WireClient.connect(zookeeper.port)
-  const warnings = () => zookeeper.lines.filter(line => line.includes('multiRead.maxOps')).length
-  for (const [count, warned] of [
-    [1000, 0],
-    [1001, 1],
-    [1001, 1],
-  ] as const) {
-    assert.equal((await client.multi(reads(count), opCode.multiRead)).results.length, count)
-    assert.equal(warnings(), warned)
-  }
+  assert.equal((await client.multi(reads(1001), opCode.multiRead)).results.length, 1001)
+  assert.doesNotMatch(zookeeper.lines.join(''), /WARN.*multiRead/)
 })
 
 test('the log holds neither lines that a client has forged, nor the passwords of the settings', async () => {

@@ -172,7 +172,7 @@ test('a server does not start without security that its settings require', async
   assert.deepEqual((await read(['clientPort=2181', 'quorum.auth.enableSasl=false'])).warnings, [])
 })
 
-test('fips-mode=true refuses DIGEST-MD5 for clients and between members, and its default only warns', async () => {
+test('fips-mode=true refuses DIGEST-MD5 for clients and between members', async () => {
   await using folder = await temporaryFolder()
   const jaas = join(folder.path, 'jaas.conf')
   const digest = 'org.apache.zookeeper.server.auth.DigestLoginModule required'
@@ -183,8 +183,7 @@ test('fips-mode=true refuses DIGEST-MD5 for clients and between members, and its
   await writeFile(jaas, `QuorumServer { ${digest} user_a="b"; };`)
   const sasl = 'quorum.auth.enableSasl=true'
   await assert.rejects(start('fips-mode=true', sasl), /fips-mode=true forbids MD5.* of members/)
-  assert.match((await start(sasl)).warnings.join(), /DIGEST-MD5 is accepted/)
-  for (const lines of [['fips-mode=false', sasl], ['fips-mode=true']])
+  for (const lines of [[sasl], ['fips-mode=false', sasl], ['fips-mode=true']])
     assert.doesNotMatch((await start(...lines)).warnings.join(), /MD5/)
 })
 

@@ -1,8 +1,8 @@
 // An application that runs in a pod of the image. It writes numbered records to Kafka and updates a znode
 // until it gets SIGTERM. Then it consumes the topic, and prints a report as JSON.
 import { setTimeout as delay } from 'node:timers/promises'
-import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
-import { ZooKeeper } from '@vivarium/zookeeper-client'
+import { Admin, Cluster, Producer, readTopics } from 'vivarium/kafka'
+import { ZooKeeper } from 'vivarium/zookeeper'
 
 const { KAFKA, ZOOKEEPER, SESSION_TIMEOUT_MS, TOPIC: topic, PASSWORD: password } = process.env
 const report = { acknowledged: 0, missing: 0, failures: [], slowestWriteMs: 0, slowestZnodeWriteMs: 0 }

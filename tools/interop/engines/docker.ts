@@ -74,8 +74,7 @@ function packWorkingTree(pathspecs: string): string {
 }
 
 async function hashOfSources(): Promise<string> {
-  const sources =
-    "packages ':!packages/*/test/*' bin config deploy/docker tools/build.ts tools/release 'package*.json'"
+  const sources = "packages ':!packages/*/test/*' bin config deploy/docker tools/release 'package*.json'"
   return (await onMachine(`${packWorkingTree(sources)} | sha256sum`)).slice(0, 16)
 }
 

@@ -5,6 +5,9 @@ import { imageArchive } from './docker.ts'
 import { loadImage } from './kubernetes.ts'
 import { onMachine, type Sandbox } from './sandbox.ts'
 
+/** The commit of the last release, from which the scenarios upgrade. */
+export const lastRelease = '5160aee4'
+
 /** Whether this clone has the commit. A shallow clone does not. */
 export async function hasRelease(commit: string): Promise<boolean> {
   return (await runProgram('git', ['-C', root, 'cat-file', '-e', commit])).exitCode === 0

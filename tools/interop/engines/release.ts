@@ -95,11 +95,11 @@ export class Release {
   async underLoad(
     topic: string,
     task: () => Promise<void>,
-    { namespace = 'default', service = 'bootstrap', password = '', sessionTimeoutMs = 10_000 } = {},
+    { password = '', sessionTimeoutMs = 10_000 } = {},
   ): Promise<string> {
-    const kubectl = `kubectl --namespace ${namespace}`
+    const kubectl = 'kubectl --namespace default'
     const env = {
-      KAFKA: this.address(service, 9092),
+      KAFKA: this.address('bootstrap', 9092),
       ZOOKEEPER: this.address('zookeeper', 2181),
       SESSION_TIMEOUT_MS: String(sessionTimeoutMs),
       TOPIC: topic,

@@ -84,7 +84,7 @@ public class ShareScenarios {
   }
 
   static Void givenUp() throws Exception {
-    group("givenUp", Map.of("share.auto.offset.reset", "earliest"));
+    group("givenUp", Map.of("share.auto.offset.reset", "earliest", "share.delivery.count.limit", "5"));
     send("givenUp", "bad");
     try (var worker = worker("givenUp", Map.of("share.acknowledgement.mode", "explicit"))) {
       for (int attempt = 0; attempt < 5; attempt++) {

@@ -53,7 +53,11 @@ if (process.send !== undefined) {
   await once(second, 'message')
   ip(`link add first type veth peer name second netns ${second.pid}`)
   plugIn('first', '10.9.0.1')
-  const servers = await InspectableCluster.start(1, [`listeners=PLAINTEXT://${bootstrapServers}`])
+  const servers = await InspectableCluster.start(1, [
+    `listeners=PLAINTEXT://${bootstrapServers}`,
+    'transaction.state.log.replication.factor=1',
+    'transaction.state.log.min.isr=1',
+  ])
   const cluster = new Cluster({ bootstrapServers })
   await new Admin(cluster).createTopics([{ name: 'prices', partitions: 2 }])
   await new Producer(cluster).send(

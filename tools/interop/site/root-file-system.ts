@@ -40,6 +40,6 @@ export function rootFileSystem(folder: string, hostsFile: string): string {
     mkdir -p ${diskPath} /etc/vivarium /opt/vivarium/bin /opt/vivarium/node_modules/.bin
     [ /usr/bin/node -ef ${quote(process.execPath)} ] || ln -sf ${quote(process.execPath)} /usr/bin/node
     ln -s ${quote(join(root, 'packages/cli/src/bin.ts'))} /opt/vivarium/node_modules/.bin/vivarium
-    ln -s ${quote(join(root, 'deploy/docker/start.mjs'))} /opt/vivarium/start.mjs
+    ln -s ${quote(join(root, 'packages/container/src/main.ts'))} /opt/vivarium/start.mjs
     install ${quote(join(root, 'deploy/docker/tool.sh'))} /opt/vivarium/bin/vivarium`
 }

@@ -15,22 +15,36 @@ export const clients: Breaches = {
       title: 'that may have been written is abandoned',
     },
     {
-      right: 'if (outbox.isSending) continue',
-      wrong: '',
+      right: 'if (outbox.isSending) {',
+      wrong: 'if (false) {',
       test: 'kafka-client/test/cluster/requests-in-flight.unit.test.ts',
       title: 'one request in flight for each leader',
     },
     {
-      right: '!this.#busyLeaders.has(leader)',
-      wrong: 'true',
+      right: 'const isIdle = this.#requestsTo(leader) === 0',
+      wrong: 'const isIdle = true',
       test: 'kafka-client/test/cluster/requests-in-flight.unit.test.ts',
       title: 'one request in flight for each leader',
     },
     {
-      right: ' || batch.turn > this.#openTurn',
-      wrong: '',
+      right: ' || batch.turn > this.#openTurn) continue',
+      wrong: ') continue',
       test: 'kafka-client/test/producer/transactions.test.ts',
       title: 'leaves later ones to the next transaction',
+    },
+  ],
+  'kafka-client/src/producer/outbox.ts': [
+    {
+      right: 'const doubtful = first.isUncertain ?',
+      wrong: 'const doubtful = false ?',
+      test: 'kafka-client/test/cluster/requests-in-flight.unit.test.ts',
+      title: 'behind an expired one is not written again',
+    },
+    {
+      right: 'return nowMs - this.#confirmedMs < trustMs',
+      wrong: 'return true',
+      test: 'kafka-client/test/cluster/requests-in-flight.unit.test.ts',
+      title: 'the first batch of a producer is never followed',
     },
   ],
   'kafka-client/src/cluster/silent-brokers.ts': [

@@ -10,7 +10,7 @@ export const crashImages: Breaches = {
   'log-storage/src/log-writer.ts': [
     // Acknowledges what is only in the page cache.
     {
-      right: 'return Math.min(this.#writtenOffset, this.#durableOffset + this.#flushMessages - 1)',
+      right: 'return Math.min(this.#writtenOffset, this.#recoverableOffset + this.#flushMessages - 1)',
       wrong: 'return this.#writtenOffset',
       ...afterCrashes,
     },

@@ -1,6 +1,14 @@
 import type { Breaches } from './breach.ts'
 
 export const logs: Breaches = {
+  'kafka-protocol/src/compression/reused-context.ts': [
+    {
+      right: 'unused[0] === 0 || ',
+      wrong: '',
+      test: 'kafka-protocol/test/reused-context.unit.test.ts',
+      title: 'returns the whole result or none',
+    },
+  ],
   'monitor/src/collect/log-files/log-follower.ts': [
     {
       right: ' || !(await isCopyOf(file, this.#own!.id))',
@@ -21,7 +29,7 @@ export const logs: Breaches = {
       title: 'the copy that copytruncate makes',
     },
   ],
-  'platform/src/node/monitoring/rotation-tracker.ts': [
+  'log-feed/src/node/rotation-tracker.ts': [
     {
       right: 'damage ?? generation?.gapAfter',
       wrong: 'damage',
@@ -41,7 +49,7 @@ export const logs: Breaches = {
       title: 'is held open for five minutes',
     },
   ],
-  'platform/src/node/monitoring/rotation-order.ts': [
+  'log-feed/src/node/rotation-order.ts': [
     {
       right: 'compressed.filter(file => !originals.some(original => isCopy(file, original)))',
       wrong: 'compressed',

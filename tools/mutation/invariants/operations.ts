@@ -1,11 +1,11 @@
 import type { Breaches } from './breach.ts'
 
 export const operations: Breaches = {
-  'cli/src/container/tasks/resize-ensemble.ts': [
+  'container/src/tasks/resize-ensemble.ts': [
     {
       right: 'await this.#members.problemWith(id, joinTimeoutMs)',
       wrong: 'null',
-      test: 'cli/test/local-cluster/ensemble-growth.unit.test.ts',
+      test: 'container/test/ensemble-growth.unit.test.ts',
       title: 'a new server that does not get the data never votes',
     },
   ],
@@ -17,73 +17,73 @@ export const operations: Breaches = {
       title: 'abbreviations mean the same',
     },
   ],
-  'cli/src/container/tasks/prepare-resize.ts': [
+  'container/src/tasks/prepare-resize.ts': [
     {
       right: 'if (isShrinking)',
       wrong: 'if (false)',
-      test: 'cli/test/container/container-tasks.slow.test.ts',
+      test: 'container/test/tasks.slow.test.ts',
       title: 'before the TLS certificate is issued',
     },
     {
       right: ' || error instanceof ToolError',
       wrong: '',
-      test: 'cli/test/container/container-tasks.slow.test.ts',
+      test: 'container/test/tasks.slow.test.ts',
       title: 'before the TLS certificate is issued',
     },
     {
       right: '!ids.some(id => withReplicas.has(id))',
       wrong: 'true',
-      test: 'cli/test/container/container-hooks.unit.test.ts',
+      test: 'container/test/hooks.unit.test.ts',
       title: 'even if its drain has reported success',
     },
   ],
-  'cli/src/container/tasks/hooks.ts': [
+  'container/src/tasks/hooks.ts': [
     {
-      right: 'await protectSecrets(release)',
-      wrong: 'await protectSecrets(release); await createMissingSecrets(context, release)',
-      test: 'cli/test/container/container-hooks.unit.test.ts',
+      right: 'await release.deleteEarlierJobs()',
+      wrong: 'await release.deleteEarlierJobs(); await createMissingSecrets(context, release)',
+      test: 'container/test/hooks.unit.test.ts',
       title: 'creates no Secret',
     },
     {
       right: '.prepared !== revision',
       wrong: '.prepared !== null',
-      test: 'cli/test/container/container-hooks.unit.test.ts',
+      test: 'container/test/hooks.unit.test.ts',
       title: 'a repeated Job creates no second Secret',
     },
   ],
-  'cli/src/container/tasks/provision.ts': [
+  'container/src/tasks/provision.ts': [
     {
       right: 'await history?.remember([...items, ...retired])\n  const problems',
       wrong: 'const problems',
-      test: 'cli/test/container/container-hooks.unit.test.ts',
+      test: 'container/test/hooks.unit.test.ts',
       title: 'records an item before it creates it',
     },
     {
       right: 'if (!isRefusal) throw error',
       wrong: 'throw error',
-      test: 'cli/test/container/container-tasks.slow.test.ts',
+      test: 'container/test/tasks.slow.test.ts',
       title: 'provisioning creates the valid topics',
     },
   ],
-  'cli/src/container/tasks/unsafe-removals.ts': [
+  'container/src/tasks/unsafe-removals.ts': [
     {
       right: "acl.permissionType === 'DENY'",
       wrong: 'false',
-      test: 'cli/test/container/container-hooks.unit.test.ts',
+      test: 'container/test/hooks.unit.test.ts',
       title: 'never removes a denial',
     },
   ],
-  'cli/src/container/tasks/remover.ts': [
+  'container/src/tasks/remover.ts': [
     {
       right: 'reasonToKeepSetting(current)',
       wrong: 'null',
-      test: 'cli/test/container/container-tasks.slow.test.ts',
+      test: 'container/test/tasks.slow.test.ts',
       title: 'provisioning removes only what it has declared',
     },
     {
       right: "if (current.value?.trim() !== value.trim()) return 'changed'",
       wrong: '',
-      test: 'cli/test/container/container-tasks.slow.test.ts',
+      test: 'container/test/tasks.slow.test.ts',
       title: 'provisioning removes only what it has declared',
     },
   ],
@@ -126,6 +126,12 @@ export const operations: Breaches = {
     },
   ],
   'cli/src/commands/apache/kafka-reassign-partitions/kafka-reassign-partitions.ts': [
+    {
+      right: 'if (moving.size === 0 && ',
+      wrong: 'if (moving.size < plan.length && ',
+      test: 'cli/test/operations/jobs.slow.test.ts',
+      title: 'only when all its parts have ended',
+    },
     {
       right: 'moving.size === 0 && ',
       wrong: '',

@@ -121,9 +121,11 @@ export const storage: Breaches = {
       test: 'log-storage/test/damage.unit.test.ts',
       title: 'a repaired segment is no longer damaged',
     },
+  ],
+  'log-storage/src/segments/segment-info.ts': [
     {
-      right: 'return odd.length === 0 &&',
-      wrong: 'return',
+      right: 'Math.max(this.largestTimestampMs, this.changedMs)',
+      wrong: 'this.newestMs',
       test: 'log-storage/test/damage.unit.test.ts',
       title: 'retention keeps recent records',
     },

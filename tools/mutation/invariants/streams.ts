@@ -31,6 +31,14 @@ export const streams: Breaches = {
       title: 'that is joined keeps the order',
     },
   ],
+  'streams/src/runtime/table-ends.ts': [
+    {
+      right: 'confirmed < stream.headResult) return true',
+      wrong: 'confirmed < stream.headResult) return false',
+      test: 'streams/test/simulation/default-options.thorough.test.ts',
+      title: 'a record waits for an earlier row',
+    },
+  ],
   'streams/src/operators/foreign-join.ts': [
     {
       right: 'results(key) === null',
@@ -40,6 +48,12 @@ export const streams: Breaches = {
     },
   ],
   'streams/src/state/expiry-index.ts': [
+    {
+      right: '{ ...slots[1]!, offset: slots[0]!.offset }',
+      wrong: 'slots[1]!',
+      test: 'streams/test/expiry-index.unit.test.ts',
+      title: 'a backlog of any length',
+    },
     {
       right: 'beforeMs: partitionPoint(slotCount, isReached) * slotMs',
       wrong: 'beforeMs: 0',

@@ -29,8 +29,8 @@ export class FetchSession {
   #startedMs = 0
 
   /**
-   * A session is replaced after `lifetimeMs`. Brokers before Vivarium 0.3 do not tell a session when retention
-   * advances the log start offset of an idle partition.
+   * A session is replaced after `lifetimeMs`, in case the source does not tell it when retention advances
+   * the log start offset of an idle partition.
    */
   constructor(source: Cluster, broker: number, lifetimeMs: number) {
     this.#lifetimeMs = lifetimeMs

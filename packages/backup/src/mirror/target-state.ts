@@ -78,7 +78,7 @@ export async function readTarget(
   return {
     version,
     ageMs,
-    // The settings of an earlier release lack the options that were added since.
+    // Stored settings may lack options.
     record: { ...stored, settings: stored.settings && { ...defaultMirrorSettings, ...stored.settings } },
     notes: new Map(notes.map(({ name, value }) => [name, value])),
     topics: topics.map(topic => {

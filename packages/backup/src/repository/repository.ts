@@ -27,7 +27,7 @@ import {
 
 /**
  * The version of the repository's marker file. It stays at 1 when the repository format changes, because
- * earlier releases detect a newer format from the version in the manifests.
+ * readers detect a newer format from the version in the manifests.
  */
 const markerVersion = 1
 const maxJsonBytes = 500_000_000

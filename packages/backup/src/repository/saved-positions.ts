@@ -1,12 +1,12 @@
 import {
+  appliesTo,
   CommittedOffsets,
   type CoordinatorState,
   ProgressOfPartition,
-  partitionKey,
   replayAll,
+  replayOffset,
   splitPartition,
 } from '@vivarium/broker/internal'
-import { decodeStored, offsetCommitKey, offsetCommitValue } from '@vivarium/kafka-protocol'
 import { download, forEachPartition } from './downloads.ts'
 import { type Backup, offsetsTopic, partitionsOf, type SavedTopic, shareStateTopic } from './format.ts'
 import type { Repository } from './repository.ts'
@@ -18,31 +18,15 @@ export type Positions = ReturnType<Awaited<ReturnType<typeof readPositions>>>
  * up all committed offsets and share-group state for a topic.
  */
 export async function readPositions(repository: Repository, backup: Pick<Backup, 'topics'>) {
-  const replay = (name: string, create: () => CoordinatorState) =>
-    forEachPartition(partitionsOf(backup.topics.filter(topic => topic.name === name)), async partition => {
-      const state = create()
-      for await (const group of download(repository, partition, await repository.segmentsOf(partition)))
-        for (const { bytes } of group) replayAll(bytes, state)
-    })
   const progress = new ProgressOfPartition()
-  await replay(shareStateTopic, () => progress)
-  const states: CommittedOffsets[] = []
-  await replay(offsetsTopic, () => {
-    states.push(new CommittedOffsets())
-    return replayingInto(states.at(-1)!)
-  })
-  const all = states.flatMap(state =>
-    [...state.groupIds()].flatMap(groupId =>
-      Array.from(state.of(groupId), ([key, commit]) => ({ groupId, ...splitPartition(key), ...commit })),
-    ),
-  )
-  const commits = Map.groupBy(all, ({ topic }) => topic)
+  await replayTopic(repository, backup, shareStateTopic, () => progress)
+  const commits = Map.groupBy(await readCommits(repository, backup), ({ topic }) => topic)
   const shares = Map.groupBy(progress.all(), ({ id }) => id.topicId)
   return ({ name, topicId, partitions }: SavedTopic) => ({
     // Brokers accept commits beyond the end of a log, so lower such offsets to the backed-up end offset. Drop
-    // the commits for partitions that the backed-up topic does not have.
+    // the commits for partitions that the backed-up topic does not have, and for an earlier topic of its name.
     commits: (commits.get(name) ?? [])
-      .filter(({ partition }) => partition < partitions.length)
+      .filter(commit => commit.partition < partitions.length && appliesTo(commit, topicId))
       .map(commit => ({
         ...commit,
         offset: Math.min(commit.offset, partitions[commit.partition]!.endOffset),
@@ -53,21 +37,40 @@ export async function readPositions(repository: Repository, backup: Pick<Backup,
   })
 }
 
+/** Returns the committed offsets of all groups, also in the topics that the backup leaves out. */
+export async function readCommits(repository: Repository, backup: Pick<Backup, 'topics'>) {
+  const states: CommittedOffsets[] = []
+  await replayTopic(repository, backup, offsetsTopic, () => {
+    states.push(new CommittedOffsets())
+    return replayingInto(states.at(-1)!)
+  })
+  return states.flatMap(state =>
+    [...state.groupIds()].flatMap(groupId =>
+      Array.from(state.of(groupId), ([key, commit]) => ({ groupId, ...splitPartition(key), ...commit })),
+    ),
+  )
+}
+
+/** Replays each partition of a backed-up topic into the state that `create` returns for it. */
+export function replayTopic(
+  repository: Repository,
+  { topics }: Pick<Backup, 'topics'>,
+  name: string,
+  create: () => CoordinatorState,
+): Promise<void> {
+  return forEachPartition(partitionsOf(topics.filter(topic => topic.name === name)), async partition => {
+    const state = create()
+    for await (const group of download(repository, partition, await repository.segmentsOf(partition)))
+      for (const { bytes } of group) replayAll(bytes, state)
+  })
+}
+
 function replayingInto(offsets: CommittedOffsets): CoordinatorState {
   return {
-    replay({ key, value, offset: recordOffset }, producerId) {
+    replay(record, producerId) {
       // Replay only offset commits (key versions 0 and 1). Group membership is not restored, because members
       // rejoin by themselves.
-      if (key === null || key.readInt16BE(0) > 1) return
-      const { group, ...partition } = decodeStored(offsetCommitKey, key).value
-      if (value === null) return offsets.delete(group, partitionKey(partition), recordOffset)
-      const { commitTimestamp: commitTimestampMs, ...commit } = decodeStored(offsetCommitValue, value).value
-      offsets.commit(
-        group,
-        partitionKey(partition),
-        { ...commit, commitTimestampMs, recordOffset },
-        producerId,
-      )
+      if (record.key !== null && record.key.readInt16BE(0) <= 1) replayOffset(offsets, record, producerId)
     },
     endTransaction: (producerId, isCommit) => offsets.endTransaction(producerId, isCommit),
     resign() {},

@@ -1,18 +1,33 @@
 /**
  * Notices when retention has deleted restored records before their restore is complete.
  *
- * Retention counts from the records' timestamps, so brokers may delete the records of an old backup within
- * minutes. An operator who is warned of this will interrupt the restore, and resume it with a longer
+ * Brokers before 0.7 count retention from the records' timestamps, so they may delete an old backup within
+ * minutes, and `retention.bytes` can do so on any broker.
+ *
+ * An operator who is warned of this will interrupt the restore, and resume it with a longer
  * retention. However, a resumed restore only appends to the logs, and cannot bring back the records that have
  * already been deleted.
  */
+import { retainsFromArrival } from '@vivarium/broker/internal'
+import { paths, readBroker } from '@vivarium/broker/metadata'
 import { Admin, type Cluster } from '@vivarium/kafka-client'
 import type { Connections } from '../connections.ts'
 import { retentionKeys, type SavedTopic } from '../repository/format.ts'
+import { ifMissing } from '../znodes/paths.ts'
 
 interface RestoredTopic {
   source: SavedTopic
   target: { name: string; configs: Readonly<Record<string, string>> }
+}
+
+/** Whether any live broker deletes records as soon as their timestamps are older than the retention. */
+export async function expiresByTimestamps({ zk, chroot }: Connections): Promise<boolean> {
+  const { children } = await zk.retry(() => zk.getChildren(chroot + paths.brokerIds))
+  for (const id of children.map(Number)) {
+    const znode = await zk.retry(() => zk.getData(chroot + paths.broker(id))).catch(ifMissing)
+    if (znode !== null && !retainsFromArrival(readBroker(id, znode.data))) return true
+  }
+  return false
 }
 
 /**

@@ -9,7 +9,7 @@
  *     5. Append the records, commit the groups' positions, and note in the claims that the topics are filled.
  *     6. Add all other ACLs. They come late, because they may deny this user the steps above.
  *     7. Open the topics.
- *     8. Create the znodes of applications.
+ *     8. Raise ZooKeeper's epoch (ensemble-epoch.ts), and create the znodes of applications.
  *     9. Remove the markers.
  *
  * Invariants:
@@ -40,6 +40,7 @@ import {
 } from '../restore-markers.ts'
 import { restoreApplications } from '../znodes/applications.ts'
 import { configUpdate, patternOf } from '../znodes/entities.ts'
+import { raiseEpoch } from './ensemble-epoch.ts'
 import { EntityWriter } from './entity-writer.ts'
 import { warnOfDeletedRecords } from './expired-records.ts'
 import { restorePositions } from './positions.ts'
@@ -63,7 +64,7 @@ export function restoreBackup(connections: Connections, plan: RestorePlan): Prom
 
 async function execute(
   connections: Connections,
-  { backup, topics, configs, acls, applications }: RestorePlan,
+  { backup, isWhole, topics, configs, acls, applications }: RestorePlan,
 ): Promise<void> {
   const { cluster, reporter } = connections
   const entities = new EntityWriter(connections)
@@ -112,6 +113,7 @@ async function execute(
 
   await entities.restoreAcls(others)
   await inParallel(closed, topic => openTopic(connections, entities, topic))
+  if (isWhole) await raiseEpoch(connections, backup)
   await restoreApplications(connections, backup, applications)
   await removeRestoreMarkers(
     connections,

@@ -30,7 +30,7 @@ import { verifyRecords, verifyZnodes } from '../verify/verify-backup.ts'
 import { type ApplicationPlan, planApplications } from '../znodes/applications.ts'
 import { entitiesAmong, patternOf } from '../znodes/entities.ts'
 import { withoutRetentionDefaults } from './broker-defaults.ts'
-import { conflictOfOverrides } from './expired-records.ts'
+import { conflictOfOverrides, expiresByTimestamps } from './expired-records.ts'
 
 export interface RestoreOptions {
   /**
@@ -120,12 +120,11 @@ export async function withRestorePlan<T>(
       damage,
     )
     damage.throwIfDamaged()
-    for (const plan of topics)
-      for (const warning of warningsFor(
-        plan,
-        cluster.clock.wallMs() - (oldestMs.get(plan.source.name) ?? Number.POSITIVE_INFINITY),
-      ))
-        reporter.warn(warning)
+    const countsAge = await expiresByTimestamps(connections)
+    for (const plan of topics) {
+      const ageMs = cluster.clock.wallMs() - (oldestMs.get(plan.source.name) ?? Number.POSITIVE_INFINITY)
+      for (const warning of warningsFor(plan, countsAge ? ageMs : 0)) reporter.warn(warning)
+    }
 
     if (!isWhole) warnOfAcls(connections, topics, entitiesAmong(saved, backup.chroot, 'acl'))
     const znodes = isWhole ? saved : []
@@ -145,7 +144,7 @@ export async function withRestorePlan<T>(
 }
 
 /** Counts the live brokers that are not drained. Rejects if any live broker cannot restore a backup. */
-async function countAssignableBrokers(cluster: Cluster): Promise<number> {
+export async function countAssignableBrokers(cluster: Cluster): Promise<number> {
   const ids = await brokersWith(cluster, restoreRecords, 'restore a backup')
   const status = await cluster
     .controller(rebalance, {}, answer => [answer.errorCode])
@@ -393,7 +392,7 @@ export async function isClosed({ cluster }: Connections, name: string): Promise<
   return entry?.value === '0'
 }
 
-function targetOf(
+export function targetOf(
   source: SavedTopic,
   name: string,
   options: RestoreOptions,
@@ -409,7 +408,7 @@ function targetOf(
   }
 }
 
-/** Yields the warnings about restoring a topic. `ageMs` is the age of the topic's oldest segment. */
+/** Yields the warnings about restoring a topic. `ageMs` is the age that brokers will see in its oldest segment. */
 function* warningsFor({ source, target }: TopicPlan, ageMs: number): Generator<string> {
   if (target.replicationFactor < source.replicationFactor)
     yield `Topic ${source.name} gets replication factor ${target.replicationFactor} instead of ${source.replicationFactor}`

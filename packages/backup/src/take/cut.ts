@@ -203,7 +203,11 @@ async function withoutCommits(
   timeoutMs: number,
   task: () => Promise<void>,
 ): Promise<void> {
-  const brokers = await brokersWith(cluster, pauseCommits, 'pause transactions for a backup')
+  const brokers = await brokersWith(
+    cluster,
+    pauseCommits,
+    "pause transactions, which a backup needs once any client has used them, as stream applications do unless they have guarantee: 'at-least-once'",
+  )
   const pauseId = cluster.random.below(2 ** 31)
   const setPaused = (isPaused: boolean) =>
     Promise.all(

@@ -11,7 +11,7 @@ const concurrency = 64
 const temporaryUser = 'vivarium-restore'
 /** Limit for one multi request, well below the 1 MB that servers accept. */
 const maxRequestBytes = 256 * 1024
-const maxSequenceSteps = 1_000_000
+export const maxSequenceSteps = 1_000_000
 
 export const dataOf = ({ data }: Pick<SavedZnode, 'data'>): Buffer | null =>
   data === null ? null : Buffer.from(data, 'base64')
@@ -28,7 +28,7 @@ export async function createZnodes(
   zk: ZooKeeper,
   znodes: readonly SavedZnode[],
   existing: readonly SavedZnode[],
-  { warn }: Reporter,
+  { warn }: Pick<Reporter, 'warn'>,
   secret: string = randomUUID(),
 ): Promise<void> {
   const all = [...znodes, ...existing]

@@ -1,5 +1,6 @@
 import type { Broker } from '../broker.ts'
 import { missingLogFix } from '../replication/missing-logs.ts'
+import { outdatedLogFix } from '../replication/outdated-logs.ts'
 import { faultDescriptions } from './faults.ts'
 
 /** The broker's lifecycle phase. */
@@ -93,12 +94,28 @@ function missingLogs({ id, metadata, replicas }: Broker): string[] {
   ]
 }
 
+function outdatedLogs({ id, metadata, replicas }: Broker): string[] {
+  const waiting = metadata
+    .partitions()
+    .filter(({ leader, isr }) => leader === -1 && isr.includes(id))
+    .filter(({ topic, partition }) =>
+      replicas.outdated.has({ topic, topicId: metadata.topic(topic)!.topicId, partition }),
+    )
+    .map(({ topic, partition }) => `${topic}-${partition}`)
+    .toArray()
+  if (waiting.length === 0) return []
+  return [
+    `Partitions that are offline, because this broker is their last in-sync replica and its log is from an older snapshot: ${waiting.length}, for example ${waiting[0]}. ${outdatedLogFix}.`,
+  ]
+}
+
 /** Describes the problems that an operator should look at. The broker keeps running. */
 export function problemsOf(broker: Broker): string[] {
   const { zookeeper, replicas, tiered, hanging, sharing, reachability } = broker
   const problems = [
     ...catchingUp(broker),
     ...missingLogs(broker),
+    ...outdatedLogs(broker),
     ...pausedCopies(broker),
     ...reachability.reasons(),
   ]

@@ -61,6 +61,16 @@ const faults: readonly {
       `Offsets ${offsets} of ${topic}-${partition} are damaged, and no good copy was found. See vivarium skip-damaged.`,
   },
   {
+    metric: 'vivarium_share_group_job_failing',
+    help: 'The first record of a share partition that has been delivered ten times and has no delivery limit.',
+    find: ({ sharing }) =>
+      [...sharing.partitions.all()].flatMap(({ id, partition: { topic }, failingOffset: offset }) =>
+        offset === null ? [] : [{ group: id.groupId, topic, partition: id.partition, offset }],
+      ),
+    describe: ({ group, topic, partition, offset }) =>
+      `Share group ${group} keeps retrying offset ${offset} of ${topic}-${partition}. Fix its workers, or give it a dead letter queue or a share.delivery.count.limit.`,
+  },
+  {
     metric: 'vivarium_background_task_failed',
     help: 'A background task that has hit a bug since the broker started.',
     find: ({ tasks }) => Array.from(tasks.bugs.byTask.keys(), task => ({ task })),

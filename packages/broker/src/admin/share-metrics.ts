@@ -25,7 +25,7 @@ export const shareMetrics: readonly ShareMetric[] = [
   {
     name: 'vivarium_share_group_dropped_records_total',
     kind: 'counter',
-    about: 'Records that a share group never finished, because they were deleted from the log first (reason="deleted"), reached the delivery limit without a dead-letter topic (reason="delivery_limit"), or could not be written to that topic (reason="dead_letter_failed"). Not in Apache Kafka.',
+    about: 'Records that a share group never finished, because they were deleted from the log first (reason="deleted"), reached the delivery limit without a dead-letter topic (reason="delivery_limit"), or were waiting for such a topic when it was removed from the group (reason="dead_letter_failed"). Not in Apache Kafka.',
     read: ({ broker }) => Array.from(broker.metrics.shareGroups.dropped.values(), ({ labels, count }): Sample => [labels, count]),
   },
   {

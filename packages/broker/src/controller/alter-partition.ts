@@ -71,9 +71,8 @@ export function* alterPartitions(
   const refused = changes
     .filter((_, at) => codes[at] === znodeCode.BADVERSION)
     .map(({ partition }) => partition)
-  // These writes failed because the partition state had changed. Either another ZooKeeper client changed
-  // it, or an earlier write of this controller succeeded just before a connection loss. Continue with the
-  // state that is stored in ZooKeeper, which may complete a reassignment too.
+  // These writes failed because the partition state had been changed by another ZooKeeper client. Continue
+  // with the state that is stored in ZooKeeper, which may complete a reassignment too.
   const refreshed = refused.length > 0 ? yield* refresh(context, refused) : []
   const metadata = new ControlBatch(context)
   metadata.addMetadata([...refreshed, ...altered])

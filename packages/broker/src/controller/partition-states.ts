@@ -132,7 +132,7 @@ function* electLeaders(
       }
       if (election.isUnclean) {
         context.uncleanElections++
-        const lack = partition.survey === null ? 'is alive' : 'has its log'
+        const lack = partition.survey === null ? 'is alive' : 'has its whole log'
         context.note(
           `No broker in ISR ${partition.leadership!.isr.join(',')} of ${partition} ${lack}: electing ${election.leader} from its replicas; records may be lost`,
         )
@@ -157,7 +157,7 @@ function* electLeaders(
         if (election.isUnclean) partition.uncleanEpoch = next.leaderEpoch
         outcomes.set(partition, { kind: 'elected' })
         batch.addLeaderAndIsr(election.recipients, partition, false)
-        if (election.startsEmpty) batch.addLeaderAndIsr([election.leader], partition, true)
+        if (election.overridesRefusal) batch.addLeaderAndIsr([election.leader], partition, true)
       } else if (code === znodeCode.BADVERSION) {
         left.push(partition)
       } else {
@@ -226,19 +226,35 @@ export function* storeLeaderships(
   // The recovery state is dropped only now, because it tells `withEligibleLeaders` of an unclean election.
   if (!context.settings.protocol.has('leaderRecoveryState'))
     changes = changes.map(({ partition, next }) => ({ partition, next: { ...next, leaderRecoveryState: 0 } }))
-  const results = yield* write(
-    changes.map(({ partition: { topic, index, leadership }, next }) => ({
-      op: 'set',
-      path: paths.partitionState(topic, index),
-      data: writePartitionState(next),
-      version: leadership!.partitionEpoch,
-    })),
-  )
+  const writes = changes.map(({ partition: { topic, index, leadership }, next }) => ({
+    op: 'set' as const,
+    path: paths.partitionState(topic, index),
+    data: writePartitionState(next),
+    version: leadership!.partitionEpoch,
+  }))
+  const results = yield* write(writes)
+  const refused = writes.filter((_, at) => results[at]!.code === znodeCode.BADVERSION)
+  const repeated = yield* alreadyApplied(refused)
   return changes.map(({ partition, next }, at) => {
-    const { code, version } = results[at]!
-    if (code === znodeCode.OK) partition.leadership = { ...next, partitionEpoch: version }
+    const code = repeated.has(writes[at]!) ? znodeCode.OK : results[at]!.code
+    if (code === znodeCode.OK) partition.leadership = { ...next, partitionEpoch: writes[at]!.version + 1 }
     return code
   })
+}
+
+/**
+ * Returns the refused writes that have in fact taken effect. If the connection to ZooKeeper breaks before a
+ * response, the write is repeated, and then conflicts with itself.
+ */
+function* alreadyApplied<W extends { path: string; data: string; version: number }>(
+  refused: readonly W[],
+): Deciding<Set<W>> {
+  const znodes = refused.length === 0 ? [] : yield* read(refused.map(({ path }) => path))
+  return new Set(
+    refused.filter(
+      ({ data, version }, at) => znodes[at]?.version === version + 1 && `${znodes[at].data}` === data,
+    ),
+  )
 }
 
 /** Updates the eligible leader replicas when the ISR changes. */

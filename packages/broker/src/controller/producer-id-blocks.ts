@@ -19,6 +19,9 @@ export interface AllocationAnswer {
 /**
  * Reserves a block of producer ids for a broker that requests it from the controller (KIP-730). Apache's
  * brokers have sent this request since Kafka 3.0.
+ *
+ * ZooKeeper may have been restored from an older copy, so each controller's first block skips a random number
+ * of ids, as in `transactions/producer-ids.ts`.
  */
 export function* allocateProducerIds(
   context: ControllerContext,
@@ -32,10 +35,15 @@ export function* allocateProducerIds(
   const path = paths.producerIdBlock
   for (let attempt = 0; attempt < maxAttempts; attempt++) {
     const [znode] = yield* read([path])
-    const block = nextProducerIdBlock(readProducerIdBlock(znode?.data ?? null), broker)
+    const { start, end } = nextProducerIdBlock(readProducerIdBlock(znode?.data ?? null), broker)
+    const gap = start > (context.lastProducerId ?? start) ? 0 : context.newProducerIdGap()
+    const block = { broker, start: start + gap, end: end + gap }
     const data = writeProducerIdBlock(block)
     const [result] = yield* write([{ op: 'set', path, data, version: znode?.version ?? -1 }])
-    if (result?.code === znodeCode.OK) return { errorCode: errorCode.NONE, block }
+    if (result?.code === znodeCode.OK) {
+      context.lastProducerId = block.end
+      return { errorCode: errorCode.NONE, block }
+    }
     // Another broker has taken this block directly in ZooKeeper.
     if (result?.code !== znodeCode.BADVERSION) break
   }

@@ -1,6 +1,8 @@
+import { ZERO_UUID } from '@vivarium/kafka-protocol'
 import { background, type Log } from '@vivarium/platform'
-import { splitPartition, type TopicPartition } from '../coordination/topic-partitions.ts'
+import { partitionKey, splitPartition, type TopicPartition } from '../coordination/topic-partitions.ts'
 import type { KeptOffsets } from '../metadata/kept-topic-znode.ts'
+import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { TopicKeeper } from '../metadata/topic-keeper.ts'
 import type { CommittedOffset } from './committed-offsets.ts'
 import type { GroupsOfPartition } from './groups-of-partition.ts'
@@ -11,40 +13,36 @@ export const offsetsPerStep = 1_000
 /** A part of a group's offsets that belonged to deleted partitions. */
 export interface DroppedOffsets {
   readonly groupId: string
-  readonly gone: (KeptOffsets['offsets'][number] & TopicPartition & { key: string; topicId: string })[]
+  readonly gone: (KeptOffsets['offsets'][number] & TopicPartition & { topicId: string })[]
 }
 
 /**
  * Removes the committed offsets of deleted partitions from memory, for all groups in one `__consumer_offsets`
- * partition, or only for `lateGroupId`, whose commit has ended after the deletion. That cannot wait, because the
- * topic may be recreated at any time. Everything else costs much more, so the result is computed only as it is read.
+ * partition. `deleted` has the topic id of each partition, and must not change. The removal cannot wait, because
+ * offsets without an id would apply to a recreated topic. Everything else costs much more, so the result is
+ * computed only as it is read.
  */
 export function dropDeletedOffsets(
   { offsets }: GroupsOfPartition,
-  deleted: ReadonlySet<string>,
-  deletedIds: ReadonlyMap<string, string>,
-  lateGroupId: string | null,
+  deleted: ReadonlyMap<string, string>,
 ): Iterable<DroppedOffsets> {
   const taken = new Map<string, ReadonlyMap<string, CommittedOffset>>()
-  const topicIds = new Set(deletedIds.values())
-  const groupIds = lateGroupId === null ? offsets.groupIds() : [lateGroupId]
-  for (const groupId of deleted.size === 0 ? [] : groupIds) {
-    const commits = offsets.take(groupId, deleted, topicIds, lateGroupId !== null)
+  for (const groupId of deleted.size === 0 ? [] : offsets.groupIds()) {
+    const commits = offsets.take(groupId, deleted)
     if (commits.size > 0) taken.set(groupId, commits)
   }
-  // The caller's map may change before the result is read.
-  return inParts(taken, taken.size === 0 ? deletedIds : new Map(deletedIds))
+  return inParts(taken, deleted)
 }
 
 function* inParts(
   taken: ReadonlyMap<string, ReadonlyMap<string, CommittedOffset>>,
-  deletedIds: ReadonlyMap<string, string>,
+  deleted: ReadonlyMap<string, string>,
 ): Generator<DroppedOffsets> {
   for (const [groupId, commits] of taken) {
     let gone: DroppedOffsets['gone'] = []
     for (const [key, { offset, metadata, recordOffset }] of commits) {
       const { topic, partition } = splitPartition(key)
-      gone.push({ key, topic, partition, topicId: deletedIds.get(topic)!, offset, metadata, recordOffset })
+      gone.push({ topic, partition, topicId: deleted.get(key)!, offset, metadata, recordOffset })
       if (gone.length < offsetsPerStep) continue
       yield { groupId, gone }
       gone = []
@@ -62,41 +60,44 @@ export async function keepDropped({ groupId, gone }: DroppedOffsets, { store }: 
 /** Returns the partitions that need a tombstone. The group may have committed for a recreated topic meanwhile. */
 export function stillDropped(
   { offsets }: GroupsOfPartition,
-  { groupId, gone }: DroppedOffsets,
+  groupId: string,
+  partitions: readonly TopicPartition[],
 ): TopicPartition[] {
-  return gone.filter(({ key }) => !offsets.of(groupId).has(key) && !offsets.isUnstable(groupId, key))
+  const isUsed = (key: string) => offsets.of(groupId).has(key) || offsets.isUnstable(groupId, key)
+  return partitions.filter(partition => !isUsed(partitionKey(partition)))
 }
 
 /**
- * Saves, for a later undelete, the committed offsets of topics that were deleted while this
- * `__consumer_offsets` partition had no coordinator. Call this after the partition has been loaded.
+ * Saves, for an undelete, the offsets that were not there when this broker heard of their topic's deletion: those
+ * that it has loaded since, and those of a transaction that was open. A commit for the next topic of that name
+ * would otherwise replace the only copy.
  *
- * If several topics have had the same name, the commit timestamp decides which topic an offset belongs to.
- * The offsets are only copied and never dropped, because these timestamps come from other brokers' clocks and
- * may be skewed.
+ * The offsets are not dropped, because an undelete may have restored them already. An offset without a topic id
+ * belongs to the first topic that was deleted after its commit.
  */
-export function saveMissedOffsets({ offsets }: GroupsOfPartition, keptTopics: TopicKeeper, log: Log): void {
+export function saveMissedOffsets(
+  { keptTopics, metadata }: { readonly keptTopics: TopicKeeper; readonly metadata: MetadataCache },
+  groups: Iterable<readonly [groupId: string, ReadonlyMap<string, CommittedOffset>]>,
+  log: Log,
+): void {
   if (!keptTopics.isEnabled) return
   const { deletions, store } = keptTopics
-  const saveGroup = (groupId: string, soleOwners: ReadonlyMap<string, string>) => {
-    const commits = Array.from(offsets.of(groupId), ([key, commit]) => ({
-      ...splitPartition(key),
-      ...commit,
-    }))
-    const byTopicId = Map.groupBy(
-      commits,
-      ({ topic, commitTimestampMs }) =>
-        soleOwners.get(topic) ?? deletions.since(topic, commitTimestampMs)[0]?.topicId,
-    )
-    return [...byTopicId].flatMap(([topicId, list]) =>
+  const deletedTopicOf = ({ topic, topicId, commitTimestampMs }: CommittedOffset & TopicPartition) => {
+    if (topicId === ZERO_UUID) return deletions.since(topic, commitTimestampMs)[0]?.topicId
+    const isLive = metadata.topic(topic)?.topicId === topicId
+    return !isLive && deletions.has(topic, topicId) ? topicId : undefined
+  }
+  const saveGroup = (groupId: string, offsets: ReadonlyMap<string, CommittedOffset>) => {
+    const commits = Array.from(offsets, ([key, commit]) => ({ ...splitPartition(key), ...commit }))
+    return [...Map.groupBy(commits, deletedTopicOf)].flatMap(([topicId, list]) =>
       topicId === undefined ? [] : store.keepOffsets(topicId, keptOffsetsOf(groupId, list)),
     )
   }
+  const all = [...groups]
   const saveAll = async () => {
     await deletions.catchUp()
-    if (deletions.isEmpty) return
-    const soleOwners = await deletions.soleOwnersOfNames()
-    await Promise.all([...offsets.groupIds()].flatMap(groupId => saveGroup(groupId, soleOwners)))
+    if (!deletions.isEmpty)
+      await Promise.all(all.flatMap(([groupId, offsets]) => saveGroup(groupId, offsets)))
   }
   background(saveAll(), error => log.error('Could not save the offsets of deleted topics', error))
 }

@@ -32,8 +32,6 @@ export class TopicDeletions {
   readonly #effects: Effects
   readonly #work: SerialWork
   #offsetsInTurn = 0
-  /** The number of commits for deleted topics that are still being replicated. */
-  #awaitedCommits = 0
 
   constructor(
     broker: { readonly clock: Clock; readonly keptTopics: TopicKeeper },
@@ -50,80 +48,51 @@ export class TopicDeletions {
 
   /** `topicIds` maps the names of the partitions' topics to their ids. */
   partitionsDeleted(partitions: readonly TopicPartition[], topicIds: ReadonlyMap<string, string>): void {
-    const keys = new Set(partitions.map(partitionKey))
+    const deleted = new Map(partitions.map(each => [partitionKey(each), topicIds.get(each.topic)!]))
     for (const coordinated of this.#runtime.all()) {
       const { state } = coordinated
       if (coordinated.isLoaded) {
-        this.#dropOffsets(state, keys, topicIds)
-        this.#dropPendingOffsets(coordinated, keys, topicIds)
+        this.#dropOffsets(state, deleted)
         this.#forgetUnusedGroups(coordinated)
       } else {
-        for (const key of keys) state.deleted.add(key)
-        for (const [topic, id] of topicIds) state.deletedIds.set(topic, id)
+        for (const [key, topicId] of deleted) state.deleted.set(key, topicId)
       }
     }
   }
 
   /** Catches up on the deletions that happened while a partition of `__consumer_offsets` was loading. */
   loaded({ state }: Coordinated<GroupsOfPartition>): void {
-    this.#dropOffsets(state, state.deleted, state.deletedIds)
+    this.#dropOffsets(state, new Map(state.deleted))
     state.deleted.clear()
-    state.deletedIds.clear()
   }
 
   isPending(topic: string): boolean {
-    if (this.#work.length > 0 || this.#awaitedCommits > 0) return true
-    return [...this.#runtime.all()].some(({ state }) => state.deletedIds.has(topic))
+    const key = partitionKey({ topic, partition: 0 })
+    return this.#work.length > 0 || [...this.#runtime.all()].some(({ state }) => state.deleted.has(key))
   }
 
   stop(): void {
     this.#work.clear()
   }
 
-  /** A commit that was accepted before the deletion takes effect after it, and would apply to a new topic. */
-  #dropPendingOffsets(
-    coordinated: Coordinated<GroupsOfPartition>,
-    keys: ReadonlySet<string>,
-    topicIds: ReadonlyMap<string, string>,
-  ): void {
-    const { state } = coordinated
-    // The caller's map may change in the meantime.
-    let ids: ReadonlyMap<string, string> | undefined
-    for (const [groupId, commit] of state.offsets.pendingFor(keys)) {
-      ids ??= new Map(topicIds)
-      this.#awaitedCommits++
-      commit.listeners.push(() => {
-        this.#awaitedCommits--
-        if (this.#runtime.holds(coordinated))
-          this.#dropOffsets(state, commit.keys.intersection(keys), ids!, groupId)
-      })
-    }
-  }
-
-  #dropOffsets(
-    state: GroupsOfPartition,
-    keys: ReadonlySet<string>,
-    topicIds: ReadonlyMap<string, string>,
-    lateGroupId: string | null = null,
-  ): void {
+  #dropOffsets(state: GroupsOfPartition, deleted: ReadonlyMap<string, string>): void {
     const { keptTopics } = this.#broker
     const inBackground = (task: Promise<unknown>, { groupId }: DroppedOffsets) =>
       background(task, error =>
         this.#log.error(`Could not delete the offsets of group ${groupId} for deleted topics`, error),
       )
     const erase = (dropped: DroppedOffsets) =>
-      inBackground(this.#effects.deleteOffsets(dropped.groupId, stillDropped(state, dropped)), dropped)
+      inBackground(
+        this.#effects.deleteOffsets(dropped.groupId, stillDropped(state, dropped.groupId, dropped.gone)),
+        dropped,
+      )
     // Many groups finish saving in the same turn, so their tombstones must queue up again.
     const keepAndErase = (dropped: DroppedOffsets) =>
       inBackground(
         keepDropped(dropped, keptTopics).finally(() => this.#forEach([dropped], erase, sizeOf)),
         dropped,
       )
-    this.#forEach(
-      dropDeletedOffsets(state, keys, topicIds, lateGroupId),
-      keptTopics.isEnabled ? keepAndErase : erase,
-      sizeOf,
-    )
+    this.#forEach(dropDeletedOffsets(state, deleted), keptTopics.isEnabled ? keepAndErase : erase, sizeOf)
   }
 
   #forgetUnusedGroups(coordinated: Coordinated<GroupsOfPartition>): void {

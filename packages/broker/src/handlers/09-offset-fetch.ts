@@ -2,7 +2,7 @@ import { errorCode, offsetFetch } from '@vivarium/kafka-protocol'
 import { chargeWork, pushTo } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import { partitionKey, splitPartition } from '../coordination/topic-partitions.ts'
-import type { CommittedOffset, CommittedOffsets } from '../groups/committed-offsets.ts'
+import { appliesTo, type CommittedOffset, type CommittedOffsets } from '../groups/committed-offsets.ts'
 import { storedOffset } from '../groups/zookeeper-offsets.ts'
 import { handler } from '../requests/handler.ts'
 import { describeAll } from '../requests/long-lists.ts'
@@ -43,12 +43,13 @@ export default handler(offsetFetch, [0, 9], async (request, { apiVersion, client
         const refused = checkMember(broker, groupId, member)
         if (refused !== errorCode.NONE) return { groupId, errorCode: refused }
         chargeWork(broker.clock, broker.groups.offsetCountOf(groupId) * offsetMs)
-        return { groupId, ...allowedOffsetsOf(sources[at]!, client, groupId, topics, requireStable) }
+        return { groupId, ...allowedOffsetsOf(broker, sources[at]!, client, groupId, topics, requireStable) }
       }),
     }
   }
   const source = await sourceOf(broker, client, request.groupId)
   const { errorCode: code, topics } = allowedOffsetsOf(
+    broker,
     source,
     client,
     request.groupId,
@@ -89,6 +90,7 @@ function checkMember(
  * authorization error if the client has named them explicitly.
  */
 function allowedOffsetsOf(
+  broker: Broker,
   source: Source,
   client: Client,
   groupId: string,
@@ -97,7 +99,7 @@ function allowedOffsetsOf(
 ) {
   const { code, allowed, refused } = sift(client, groupId, asked)
   if (code !== errorCode.NONE) return { errorCode: code, topics: refused }
-  const found = offsetsOf(source, groupId, allowed, requireStable)
+  const found = offsetsOf(broker, source, groupId, allowed, requireStable)
   const isSeen = ({ name }: { name: string }) => asked !== null || client.sees('Describe', 'Topic', name)
   return { ...found, topics: [...found.topics.filter(isSeen), ...refused] }
 }
@@ -140,7 +142,13 @@ function oldOffsetsOf(broker: Broker, groupId: string, asked: NonNullable<Partit
   )
 }
 
-function offsetsOf(offsets: Source, groupId: string, asked: PartitionRequest, requireStable: boolean) {
+function offsetsOf(
+  { metadata }: Broker,
+  offsets: Source,
+  groupId: string,
+  asked: PartitionRequest,
+  requireStable: boolean,
+) {
   if (typeof offsets === 'number')
     return {
       errorCode: offsets,
@@ -150,6 +158,9 @@ function offsetsOf(offsets: Source, groupId: string, asked: PartitionRequest, re
       })),
     }
   const stored = offsets.of(groupId)
+  // The offsets of an unknown topic apply, because an undelete restores them before the topic exists.
+  const applies = (commit: CommittedOffset, topic: string) =>
+    appliesTo(commit, metadata.topic(topic)?.topicId)
   const mayBeUnstable = requireStable && offsets.isAwaiting(groupId)
   const describe = (partitionIndex: number, key: string, commit: CommittedOffset | undefined) => {
     if (mayBeUnstable && offsets.isUnstable(groupId, key))
@@ -167,7 +178,8 @@ function offsetsOf(offsets: Source, groupId: string, asked: PartitionRequest, re
     name,
     partitions: withFewRepeats(partitionIndexes).map(partition => {
       const key = partitionKey({ topic: name, partition })
-      return describe(partition, key, stored.get(key))
+      const commit = stored.get(key)
+      return describe(partition, key, commit !== undefined && applies(commit, name) ? commit : undefined)
     }),
   })
   if (asked !== null) {
@@ -177,7 +189,7 @@ function offsetsOf(offsets: Source, groupId: string, asked: PartitionRequest, re
   const byTopic = new Map<string, ReturnType<typeof describe>[]>()
   for (const [key, commit] of stored) {
     const { topic, partition } = splitPartition(key)
-    pushTo(byTopic, topic, describe(partition, key, commit))
+    if (applies(commit, topic)) pushTo(byTopic, topic, describe(partition, key, commit))
   }
   const topics = Array.from(byTopic, ([name, partitions]) => ({ name, partitions }))
   return { errorCode: errorCode.NONE as number, topics }

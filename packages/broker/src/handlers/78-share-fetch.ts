@@ -1,6 +1,7 @@
 import { errorCode, type ShareFetchRequest, shareFetch } from '@vivarium/kafka-protocol'
 import { type Clock, sleep } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
+import { firstSoloDelivery } from '../groups/share/delivery/deliveries.ts'
 import type { Delivered, SharePartition } from '../groups/share/delivery/share-partition.ts'
 import {
   finalEpoch,
@@ -135,9 +136,9 @@ async function fetchAll(
       fetched.push({ id, errorCode: errorCode.NONE, delivered })
       for (const { firstOffset, lastOffset } of delivered.acquired)
         leftRecords -= lastOffset - firstOffset + 1
-      // End the response after a record that is on its final delivery attempt. If that record crashes the
-      // consumer, other records on their final attempt would be lost with it.
-      if (delivered.acquired[0]!.deliveryCount >= broker.sharing.settingsOf(id.groupId).maxDeliveries)
+      // End the response after a record that is delivered alone. If that record crashes the consumer,
+      // the other records of the response would fail with it.
+      if (delivered.acquired[0]!.deliveryCount >= firstSoloDelivery(broker.sharing.settingsOf(id.groupId)))
         leftRecords = 0
       leftBytes -= delivered.records.length
       moveToEnd(session, id)

@@ -64,7 +64,7 @@ export const topicKeys: Readonly<Record<string, TopicKey>> = {
   'delete.retention.ms': topicKey(long(86400000, 'How long compaction keeps tombstones, so that consumers can see deletions.', { min: 0 }), 'log.cleaner.delete.retention.ms'),
   'errors.deadletterqueue.group.enable': topicKey(boolean(false, 'Whether share groups may use this topic as their dead letter queue (KIP-1191).')),
   'file.delete.delay.ms': topicKey(long(60000, 'How long the files of a deleted segment stay on disk.', { min: 0 }), 'log.segment.delete.delay.ms'),
-  'flush.messages': topicKey(long(longest, 'Number of records after which a partition is flushed to disk.', { min: 1 }), 'log.flush.interval.messages'),
+  'flush.messages': topicKey(long(1, 'Number of records after which a partition is synced to disk. With 1, each record is synced before it is acknowledged.', { min: 1 }), 'log.flush.interval.messages'),
   'flush.ms': topicKey(long(longest, 'Time after which a partition is flushed to disk.', { min: 0 }), 'log.flush.interval.ms', 'log.flush.scheduler.interval.ms'),
   'follower.replication.throttled.replicas': topicKey(checked(list([], 'Replicas whose replication is throttled: `partition:broker,…` or `*`.'), throttledReplicasProblem)),
   'index.interval.bytes': topicKey(int(4096, 'Bytes of records between two entries of the offset index.', { min: 0 }), 'log.index.interval.bytes'),

@@ -11,6 +11,6 @@ export interface TopicKeeper {
     readonly isEmpty: boolean
     catchUp(): Promise<void>
     since(topic: string, timeMs: number): readonly { readonly topicId: string }[]
-    soleOwnersOfNames(): Promise<Map<string, string>>
+    has(topic: string, topicId: string): boolean
   }
 }

@@ -9,7 +9,7 @@ export const anonymous = 'User:ANONYMOUS'
 export class Client {
   /** Such as `User:alice`. */
   readonly principal: string
-  /** The principal that releases before 0.4 derived from the client's certificate, if that differs. */
+  /** The principal for the former name of the client's certificate, if that differs. Stored ACLs may hold it. */
   readonly formerPrincipal: string | undefined
   readonly host: string
   readonly listenerName: string

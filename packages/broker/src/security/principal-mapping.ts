@@ -1,4 +1,4 @@
-import { givenPattern, javaReplacement } from '@vivarium/platform/internal'
+import { javaPattern, javaReplacement } from '@vivarium/platform/internal'
 
 /**
  * Maps the distinguished name of a client's certificate to a user name. Returns null if no rule matches; the
@@ -15,15 +15,16 @@ const ruleSyntax = /\s*(?:(DEFAULT)|RULE:((?:\\.|[^/\\])*)\/((?:\\.|[^/\\])*)\/(
  */
 export function parsePrincipalMapping(text: string): PrincipalMapping {
   return parseRules(text, (pattern, replacement) => {
-    const [whole, all] = [givenPattern(pattern, 'whole', 'u'), givenPattern(pattern, 'all', 'u')]
+    const [whole, all] = [javaPattern(pattern, 'whole'), javaPattern(pattern, 'all')]
+    const translated = javaReplacement(replacement)
     // Apache's brokers replace every match, so an unanchored `.*` also matches the empty text at the end.
-    return name => (whole.test(name) ? name.replace(all, javaReplacement(replacement)) : null)
+    return name => (whole.test(name) ? name.replace(all, translated) : null)
   })
 }
 
 /**
- * Reads the rules as earlier releases did, in JavaScript's dialect, because ACLs may name the results. Rules that
- * those releases refused map no name.
+ * Reads the rules for the former names of certificates, in JavaScript's dialect, because stored ACLs may name the
+ * results. Rules that are invalid in that dialect map no name.
  */
 export function parseFormerMapping(text: string): PrincipalMapping {
   try {

@@ -1,4 +1,5 @@
 import { ConfigError, type ConfigKey, type Property } from '@vivarium/platform'
+import { parseIsoDuration } from '@vivarium/platform/internal/base'
 import { boolean, checked, int, string } from './declare.ts'
 import { type BrokerValues, brokerKeys } from './keys.ts'
 
@@ -63,13 +64,13 @@ const groupNumbers = Object.keys(bounds) as GroupNumber[]
 const others = {
   'share.auto.offset.reset': checked(
     string(
-      'latest',
+      'earliest',
       'Where a new share group starts: earliest, latest, or by_duration: followed by an ISO 8601 duration such as PT1H.',
     ),
     offsetResetProblem,
   ),
   'share.isolation.level': string(
-    'read_uncommitted',
+    'read_committed',
     'Isolation level of a share group: read_committed (only records of committed transactions) or read_uncommitted.',
     { oneOf: ['read_committed', 'read_uncommitted'] },
   ),
@@ -197,25 +198,13 @@ const byDuration = 'by_duration:'
 /** Reads a valid value of `share.auto.offset.reset`. */
 export function offsetResetOf(text: string): OffsetReset {
   if (text === 'earliest' || text === 'latest') return text
-  return { ageMs: durationMs(text.slice(byDuration.length)) ?? 0 }
+  return { ageMs: parseIsoDuration(text.slice(byDuration.length)) ?? 0 }
 }
 
 function offsetResetProblem(text: string): string | null {
   if (text === 'earliest' || text === 'latest') return null
-  const ageMs = text.startsWith(byDuration) ? durationMs(text.slice(byDuration.length)) : null
+  const ageMs = text.startsWith(byDuration) ? parseIsoDuration(text.slice(byDuration.length)) : null
   return ageMs === null
     ? 'must be earliest, latest, or by_duration: followed by a duration such as PT1H'
     : null
-}
-
-/**
- * Parses an ISO 8601 duration of days, hours, minutes and seconds, such as `P1DT2H`. Null if it is invalid.
- */
-function durationMs(text: string): number | null {
-  const match = /^P(?:(\d{1,9})D)?(?:T(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,9}(?:\.\d{1,9})?)S)?)?$/i.exec(
-    text,
-  )
-  if (match === null || /[PT]$/i.test(text)) return null
-  const [days, hours, minutes, seconds] = match.slice(1).map(digits => Number(digits ?? 0))
-  return Math.round((((days! * 24 + hours!) * 60 + minutes!) * 60 + seconds!) * 1000)
 }

@@ -2,7 +2,7 @@
 // unchanged: an embedded ZooKeeper server replaces the KRaft controller. Any other KRaft configuration is
 // rejected with an error that lists what to change.
 import { hostname } from 'node:os'
-import { ConfigError, type Property } from '@vivarium/platform'
+import { ConfigError, type Property, parseAddress } from '@vivarium/platform'
 import { splitList } from '@vivarium/platform/internal/base'
 
 type Properties = ReadonlyMap<string, Property>
@@ -84,17 +84,17 @@ function singleNodeObstacle(properties: Properties): string | null {
   const hosts = new Set([
     'localhost',
     '127.0.0.1',
-    '[::1]',
+    '::1',
     hostname(),
-    ...listeners.map(listener => addressOf(listener).host),
+    ...listeners.map(listener => parseAddress(listener)?.host),
   ])
   const ports = new Set(
     listeners
       .filter(listener => isControllerListener(properties, listener))
-      .map(listener => addressOf(listener).port),
+      .map(listener => parseAddress(listener)?.port),
   )
-  const servers = listIn(properties, 'controller.quorum.bootstrap.servers').map(addressOf)
-  return servers.every(({ host, port }) => hosts.has(host) && ports.has(port))
+  const servers = listIn(properties, 'controller.quorum.bootstrap.servers').map(parseAddress)
+  return servers.every(server => server !== null && hosts.has(server.host) && ports.has(server.port))
     ? null
     : 'its quorum has other nodes'
 }
@@ -126,13 +126,6 @@ function refusal(
 function isControllerListener(properties: Properties, listener: string): boolean {
   const name = listener.split('://')[0]!.toUpperCase()
   return listIn(properties, 'controller.listener.names').some(candidate => candidate.toUpperCase() === name)
-}
-
-/** Splits `NAME://host:port` or `host:port`. */
-function addressOf(text: string): { host: string; port: string } {
-  const address = text.split('://').at(-1)!
-  const colon = address.lastIndexOf(':')
-  return { host: address.slice(0, colon), port: address.slice(colon + 1) }
 }
 
 function nodeId(properties: Properties): string | undefined {

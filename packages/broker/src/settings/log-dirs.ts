@@ -37,11 +37,23 @@ export async function examineLogDirs(
   given: Given,
 ): Promise<string[]> {
   for (const [index, directory] of directories.entries()) {
+    if (!given.has(directory.key)) await refuseNewDefault(disk, directory)
     await refuseKraftData(disk, directory)
     const misread = pathsIn(given.get(directory.key)?.misread ?? '')[index]
     if (misread !== undefined) await refuseMisreadDirectory(disk, directory, misread)
   }
   return directories.map(pathWarning).filter(warning => warning !== null)
+}
+
+/** The default is in the temporary directory, which systems empty. Only a broker that already uses it may go on. */
+async function refuseNewDefault(disk: Disk, { path, where }: DirectorySetting): Promise<void> {
+  if ((await disk.stat(path)) !== null) return
+  throw new ConfigError({
+    key: 'log.dirs',
+    where,
+    problem: `is not set, and records in ${path} could be lost at the next restart`,
+    fix: 'set it to a lasting directory, such as /var/lib/kafka',
+  })
 }
 
 /**

@@ -1,4 +1,5 @@
 import { ConfigError, type Property } from '@vivarium/platform'
+import type { Refuse } from '@vivarium/platform/internal'
 
 const javaClass = 'names a Java class for authentication, but this broker cannot load Java classes'
 const javaPolicy = 'names a Java class that restricts changes, but this broker cannot load Java classes'
@@ -84,6 +85,19 @@ export function refuseMissingProtection(properties: ReadonlyMap<string, Property
     if (harmless.some(value => value.toLowerCase() === given.value.trim().toLowerCase())) continue
     const fix = `${harmless.at(-1)!.length > 5 ? `use ${harmless[1]}, ` : ''}remove the line if only trusted machines reach this broker and its ensemble, or use Apache’s broker`
     throw new ConfigError({ key: name, value: given.value, where: given.where, problem, fix })
+  }
+}
+
+const validatorKey = 'sasl.oauthbearer.jwt.validator.class'
+const ownValidators = ['', `${oauth}.DefaultJwtValidator`, `${oauth}.BrokerJwtValidator`]
+
+/** Refuses Kafka 4's setting for a class that validates OAuth tokens, unless the broker makes the same checks. */
+export function refuseTokenValidators(properties: ReadonlyMap<string, Property>, refuse: Refuse): void {
+  for (const [key, { value, where }] of properties) {
+    if (key !== validatorKey && !isForListener(key, validatorKey)) continue
+    if (ownValidators.includes(value.trim())) continue
+    const fix = 'remove the line if signature, expiry, audience and issuer are all that a token must prove'
+    refuse(new ConfigError({ key, value, where, problem: javaClass, fix }))
   }
 }
 

@@ -41,7 +41,7 @@ export const remoteStorageKeys = {
   'rsm.config.chunk.size': int(4194304, 'Maximum bytes of a remote segment that one request reads.', { min: 65536, max: 1073741823 }),
   'rsm.config.fetch.chunk.cache.size': long(134217728, 'Memory for caching and prefetching remote reads. The partitions that are being read share it; with many, requests get smaller.', { min: 0 }),
   'rlmm.config.remote.log.metadata.topic.num.partitions': int(50, 'Number of partitions of __remote_log_metadata when it is created.', { min: 1 }),
-  'rlmm.config.remote.log.metadata.topic.replication.factor': int(3, 'Replication factor of __remote_log_metadata when it is created.', { min: 1 }),
+  'rlmm.config.remote.log.metadata.topic.replication.factor': int(3, 'Replication factor of __remote_log_metadata. If it is not set, the topic grows with the cluster, to three replicas.', { min: 1 }),
   'log.local.retention.ms': long(-2, 'Local retention time: how long segments stay on local disk once they are in remote storage; -2: log.retention.ms.', { min: -2, ...live }),
   'log.local.retention.bytes': long(-2, 'Local retention size: the size of a partition on local disk above which segments are kept only in remote storage; -2: log.retention.bytes.', { min: -2, ...live }),
   'remote.log.manager.task.interval.ms': long(30000, 'How often to check for segments to copy to remote storage or delete from it.', { min: 1 }),

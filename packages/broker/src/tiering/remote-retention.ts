@@ -115,7 +115,8 @@ function isOld(
   { retentionMs }: TotalRetention,
   nowMs: number,
 ): boolean {
-  return retentionMs >= 0 && nowMs - (maxTimestampMs >= 0 ? maxTimestampMs : createdMs) > retentionMs
+  // The timestamps may be older than the records' arrival, but the upload is not.
+  return retentionMs >= 0 && nowMs - Math.max(maxTimestampMs, createdMs) > retentionMs
 }
 
 /**

@@ -308,7 +308,7 @@ test('a response from before a broker’s restart does not affect its current ro
   world.run(brokersChanged(context))
   const { topicId } = context.topics.get('orders')!
   const partitionErrors = [{ topicName: '', partitionIndex: 0, errorCode: errorCode.KAFKA_STORAGE_ERROR }]
-  const answer = { errorCode: 0, partitionErrors: [], topics: [{ topicId, partitionErrors }] }
+  const answer = { errorCode: 0, partitionErrors: [], topics: [{ topicId, partitionErrors, logEnds: [] }] }
   const roles = { type: 0, topicStates: [], liveLeaders: [] }
   world.drain()
   world.run(leaderAndIsrAnswered(context, earlier, roles, answer))
@@ -380,16 +380,30 @@ test('brokers get consecutive blocks of producer ids, even when another broker t
   const epochOf = (id: number) => context.brokers.get(id)!.epoch
   assert.deepEqual(world.run(allocateProducerIds(context, 2, epochOf(2))).block, {
     broker: 2,
-    start: 0,
-    end: 999,
+    start: 1_000_000,
+    end: 1_000_999,
   })
   world.beforeWrite = () => {
     world.beforeWrite = null
-    world.put('/latest_producer_id_block', '{"version":1,"broker":3,"block_start":"1000","block_end":"1999"}')
+    world.put(
+      '/latest_producer_id_block',
+      '{"version":1,"broker":3,"block_start":"1001000","block_end":"1001999"}',
+    )
   }
-  assert.equal(world.run(allocateProducerIds(context, 2, epochOf(2))).block!.start, 2000)
+  assert.equal(world.run(allocateProducerIds(context, 2, epochOf(2))).block!.start, 1_002_000)
   assert.equal(world.run(allocateProducerIds(context, 2, 0)).errorCode, errorCode.STALE_BROKER_EPOCH)
   assert.equal(world.run(allocateProducerIds(context, 9, 1)).errorCode, errorCode.BROKER_ID_NOT_REGISTERED)
+})
+
+test('a controller skips producer ids in its first block, and if their counter has gone back', () => {
+  const { world, context } = cluster()
+  const nextStart = () =>
+    world.run(allocateProducerIds(context, 2, context.brokers.get(2)!.epoch)).block!.start
+  const olderCopy = '{"version":1,"broker":3,"block_start":"0","block_end":"999"}'
+  world.put('/latest_producer_id_block', olderCopy)
+  assert.deepEqual([nextStart(), nextStart()], [1_001_000, 1_002_000])
+  world.put('/latest_producer_id_block', olderCopy)
+  assert.notEqual(nextStart(), 1_000)
 })
 
 test('the last in-sync replica does not lead if its machine went down while another has every committed record (KIP-966)', () => {

@@ -160,7 +160,7 @@ test('a reassignment completes although the response to the write of its last IS
     if ('data' in write) world.put(write.path, write.data)
   }
   const isr = [1, 2, 3, 4].map(brokerId => ({ brokerId }))
-  assert.equal(world.run(askFor(context, isr)).outcomes[0]!.errorCode, errorCode.INVALID_UPDATE_VERSION)
+  assert.equal(world.run(askFor(context, isr)).outcomes[0]!.errorCode, errorCode.NONE)
   assert.deepEqual(partition.replicas, [1, 2, 4])
 })
 

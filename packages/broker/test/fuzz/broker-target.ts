@@ -25,6 +25,8 @@ export const broker: TargetKind = {
         'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT',
         'sasl.enabled.mechanisms': mechanisms.join(','),
         'sasl.oauthbearer.jwks.endpoint.url': 'https://127.0.0.1:1/keys',
+        'sasl.oauthbearer.expected.audience': 'kafka',
+        'sasl.oauthbearer.expected.issuer': 'provider',
         'listener.name.login.plain.sasl.jaas.config': `${module} required user_anna="right";`,
         'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer',
         'super.users': 'User:ANONYMOUS',

@@ -8,6 +8,7 @@ import {
   UnsupportedVersionError,
 } from '@vivarium/kafka-protocol'
 import { Chance } from '@vivarium/simulator'
+import { errors } from 'jose'
 import { mutated } from '../../../test-support/src/fuzz/mutate.ts'
 import type { Target, TargetKind } from '../../../test-support/src/fuzz/target.ts'
 import { oauthServer } from '../../src/security/oauth-bearer.ts'
@@ -16,7 +17,7 @@ import { saslMessages } from './login-messages.ts'
 import { recordedRequests } from './recorded-requests.ts'
 
 const rules = {
-  keys: () => Promise.reject(new Error('there are no keys')),
+  keys: () => Promise.reject(new errors.JWKSNoMatchingKey()),
   issuer: null,
   audiences: [],
   clockSkewSeconds: 0,

@@ -224,14 +224,14 @@ test('a group does not expire if it commits while others are being deleted, or i
   const state = emptyPartition()
   for (const groupId of ['unused', 'late', 'starting']) state.getOrCreate(groupId)
   const end = state.offsets.begin('starting', ['orders 0'])
-  const expired = state.expired(0, 1_000).filter(({ isLast }) => isLast)
+  const expired = state.expired(0, (_, unusedMs) => unusedMs >= 1_000).filter(({ isLast }) => isLast)
   assert.equal(expired.next().value?.groupId, 'unused')
   state.offsets.begin('late', ['orders 0'])
   assert.equal(expired.next().done, true)
   end()
   assert.deepEqual(
     Array.from(
-      state.expired(0, 1_000).filter(({ isLast }) => isLast),
+      state.expired(0, (_, unusedMs) => unusedMs >= 1_000).filter(({ isLast }) => isLast),
       ({ groupId }) => groupId,
     ),
     ['unused', 'starting'],

@@ -41,7 +41,7 @@ function take(from: Deliveries, member: string, batches: ReadBatch[], wanted: Pa
 function acknowledge(to: Deliveries, member: string, first: number, last: number, type: number): void {
   const change = to.acknowledge(member, [{ first, last, type }], 200)
   assert.equal(typeof change, 'object', `error ${change}`)
-  to.settle(change as Change, true)
+  to.settle(change as Change, true, 0)
 }
 
 const state = ({ start, end, nextOffset }: Deliveries) => ({ start, end, nextOffset })
@@ -99,7 +99,7 @@ test('an acknowledgement counts once it is stored; otherwise the records stay wi
   ])
   assert.equal(all.acknowledge('a', accepting, 0), errorCode.INVALID_RECORD_STATE)
   assert.deepEqual([all.start, all.expire(1_000)], [0, []])
-  all.settle(change, false)
+  all.settle(change, false, 0)
   acknowledge(all, 'a', 0, 4, accept)
   assert.equal(all.start, 5)
 })
@@ -121,7 +121,7 @@ test('records that fail often are delivered in smaller batches, and alone on the
   const portions: string[][] = []
   for (let attempt = 0; attempt < 6; attempt++) {
     portions.push(take(all, 'a', log([0, 7])))
-    all.settle(all.release('a'), true)
+    all.settle(all.release('a'), true, 0)
   }
   assert.deepEqual(portions, [['0–7×1'], ['0–7×2'], ['0–7×3'], ['0–3×4'], ['0–0×5'], ['1–1×5']])
 })
@@ -196,7 +196,7 @@ test('records are archived only when the dead-letter topic has them', () => {
     { first: 1, last: 1, deliveryCount: 2, isRejected: false },
   ])
   assert.equal(all.sendToDeadLetters(), null)
-  all.settle(change, false)
+  all.settle(change, false, 0)
   assert.deepEqual([all.start, all.sendToDeadLetters()?.letters.length], [0, 2])
 })
 
@@ -205,6 +205,30 @@ test('a new leader writes the dead letters that the previous one has not written
   const all = deliveries(3, [batch], 5, 100, true)
   const { letters, change } = all.sendToDeadLetters()!
   assert.deepEqual(letters, [{ first: 3, last: 4, deliveryCount: 5, isRejected: false }])
-  all.settle(change, true)
+  all.settle(change, true, 0)
   assert.equal(all.start, 5)
+})
+
+test('without a limit, a failing record backs off, lets others pass, and is never archived', () => {
+  const all = deliveries(0, [], Infinity)
+  const backoffs: number[] = []
+  for (let attempt = 1; attempt <= 11; attempt++) {
+    assert.deepEqual(take(all, 'a', log([0, 0])), [`0–0×${attempt}`])
+    acknowledge(all, 'a', 0, 0, release)
+    const endMs = all.nextTimeoutMs ?? 0
+    backoffs.push(endMs / 1000)
+    all.expire(endMs - 1)
+    assert.equal(all.nextOffset, endMs === 0 ? 0 : 1)
+    all.expire(endMs)
+  }
+  assert.deepEqual(backoffs, [0, 0, 0, 0, 1, 2, 4, 8, 16, 30, 30])
+})
+
+test('the delivery count saturates, and a record that keeps failing is delivered alone', () => {
+  const stored = { firstOffset: 0, lastOffset: 1, deliveryState: available, deliveryCount: 32_767 }
+  const all = deliveries(0, [stored], Infinity)
+  assert.deepEqual(take(all, 'a', log([0, 1])), ['0–0×32767'])
+  assert.deepEqual(all.expire(100), [{ ...stored, lastOffset: 0 }])
+  assert.deepEqual(take(all, 'a', log([0, 1])), ['1–1×32767'])
+  assert.deepEqual([all.start, all.nextTimeoutMs], [0, 100])
 })

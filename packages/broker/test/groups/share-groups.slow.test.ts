@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Cluster, TransactionalProducer } from '@vivarium/kafka-client'
 import {
   type Api,
   alterShareGroupOffsets,
@@ -14,6 +15,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import { InspectableCluster, type InspectableOptions } from '../../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../../test-support/src/until.ts'
+import { faultDescriptions } from '../../src/admin/faults.ts'
 import { offsetResetOf } from '../../src/settings/group-settings.ts'
 import { registerApacheBroker } from '../apache-broker.ts'
 import { metricOf } from '../measured.ts'
@@ -131,6 +133,7 @@ test('a group that is ahead of its partition, because records were lost, gets th
 
 test('a group gets all records of a partition that was added, also those from before it noticed', async () => {
   await using cluster = await start()
+  await configure(cluster, { 'share.auto.offset.reset': 'latest' })
   await send(cluster, 0, 'before the group')
   const a = new Worker(cluster, 'a')
   await a.join()
@@ -173,7 +176,7 @@ test('records that are deleted before they are done, or run out of deliveries, a
   assert.match(cluster.log(), /workers is archiving offsets 3 to 3 of jobs-0 after 2 delivery attempts/)
 })
 
-test('an archived record is in the dead-letter topic, and an unusable dead-letter topic blocks nobody', async () => {
+test('an archived record is in the dead-letter topic, and an unusable dead-letter topic is reported', async () => {
   await using cluster = await start(1, ['errors.deadletterqueue.auto.create.topics.enable=true'])
   const copies = { 'errors.deadletterqueue.copy.record.enable': 'true' }
   const keepIn = (topic: string) =>
@@ -373,4 +376,45 @@ test('a worker with a backlog does not wait for minBytes if the next batch would
   for (let batch = 0; batch < 3; batch++) await send(cluster, 0, 'x'.repeat(1_000))
   const jobs = await worker.fetch({ minBytes: 2_500, maxBytes: 2_500, maxWaitMs: 600_000 })
   assert.equal(jobs.length, 2)
+})
+
+test('by default, a group gets the jobs from before its first worker, but none of an aborted transaction', async () => {
+  await using cluster = await start(1, [
+    'transaction.state.log.replication.factor=1',
+    'transaction.state.log.min.isr=1',
+  ])
+  await using client = new Cluster({ bootstrapServers: cluster.bootstrap })
+  await using producer = new TransactionalProducer(client, { transactionalId: 'shop' })
+  const aborted = producer.transaction(async transaction => {
+    await transaction.send([{ topic: 'jobs', value: 'aborted' }])
+    throw new Error('no stock')
+  })
+  await assert.rejects(aborted, /no stock/)
+  await producer.transaction(transaction => transaction.send([{ topic: 'jobs', value: 'committed' }]))
+  const a = new Worker(cluster, 'a')
+  await a.join()
+  assert.deepEqual(values(await a.fetch({ maxWaitMs: 10_000 })), ['committed'])
+})
+
+test('by default, a job that keeps failing is kept and reported, until somebody chooses a limit', async () => {
+  await using cluster = await start(1, [], { hasMovableClock: true })
+  const a = new Worker(cluster, 'a')
+  await a.join()
+  await send(cluster, 0, 'poison')
+  const fail = async (deliveryCount: number) => {
+    const jobs = await a.fetch({ maxWaitMs: 5_000 })
+    assert.deepEqual(jobs, [{ partition: 0, offset: 0, value: 'poison', deliveryCount }])
+    assert.equal(await a.acknowledge(jobs, release), errorCode.NONE)
+    if (deliveryCount >= 7) assert.deepEqual(await a.fetch(), [])
+    cluster.advanceClock(Math.min(30_000, 1_000 * 2 ** (deliveryCount - 5)))
+  }
+  const problems = () => faultDescriptions(cluster.brokers.get(0)!).join()
+  for (let deliveryCount = 1; deliveryCount <= 10; deliveryCount++) {
+    assert.equal(problems(), '')
+    await fail(deliveryCount)
+  }
+  assert.match(problems(), /workers keeps retrying offset 0 of jobs-0/)
+  await configure(cluster, { 'share.delivery.count.limit': '10' })
+  await fail(11)
+  assert.match(cluster.log(), /workers is archiving offsets 0 to 0 of jobs-0 after 11 delivery attempts/)
 })

@@ -118,8 +118,9 @@ test('transactions go on when the last of Apache’s brokers has left, also over
   await sell()
   await apache.close()
   await until(() => features.level('transaction.version') === 2, 'the feature stays off')
-  // A read opens another connection, on which the client learns of the feature.
-  await readAll(cluster, 'orders')
+  // A fetch opens another connection, on which the client learns of the feature. There is nothing to fetch
+  // until the transaction's marker is written.
+  await until(async () => (await readAll(cluster, 'orders')).length === 1, 'the transaction is missing')
   assert.equal(cluster.levelOf('transaction.version'), 2)
   for (let count = 0; count < 3; count++) await sell()
   await until(async () => (await readAll(cluster, 'orders')).length === 4, 'a transaction is missing')

@@ -111,10 +111,10 @@ test('a Deny holds under both Java’s and the former spelling of an IPv6 addres
   }
 })
 
-test('a mapping rule in JavaScript’s dialect still gives each client its own name', t => {
-  t.mock.method(process, 'emitWarning', () => {})
-  for (const rule of ['RULE:^CN=(?<user>.*)$/$<user>/', 'RULE:^CN=([^[]*)$/$1/'])
-    assert.equal(parsePrincipalMapping(rule)('CN=anna'), 'anna')
+test('a mapping rule in JavaScript’s dialect is refused, instead of giving all clients one name', () => {
+  assert.throws(() => parsePrincipalMapping('RULE:^CN=(?<user>.*)$/$<user>/'), /the replacement \$<user>/)
+  assert.throws(() => parsePrincipalMapping('RULE:^CN=([^[]*)$/$1/'), /the regular expression/)
+  assert.equal(parsePrincipalMapping('RULE:^CN=(?<user>.*)$/$' + '{user}/')('CN=anna'), 'anna')
 })
 
 test('text within a value cannot pose as an attribute of the former name', () => {

@@ -57,7 +57,7 @@ for (const [cause, answer] of [
       assert.equal(await logIn(old), 'anna')
     }
     assert.equal(provider.requests, 3)
-    assert.match(await logIn(rotated), /keys cannot be fetched/)
+    await assert.rejects(logIn(rotated), /keys cannot be fetched/)
     assert.equal(lines.length, 1)
     assert.match(lines[0]!, new RegExp(`^warn .*https://provider, so the last keys stay in use: .*${cause}`))
     provider.answer = async () => rotated.answer
@@ -90,10 +90,10 @@ test('a rotated key is found 30 s after the last fetch, and a withdrawn key is g
   assert.match(await logIn(rotated), /unknown key/)
 })
 
-test('without any keys, no token is accepted, and the next login asks again', async () => {
+test('without any keys, no token is accepted or refused, and the next login asks again', async () => {
   const { lines, provider, logIn } = listener()
   provider.answer = async () => ({ status: 404, body: '' })
-  assert.match(await logIn(old), /keys cannot be fetched/)
+  await assert.rejects(logIn(old), /keys cannot be fetched/)
   assert.match(lines.join(), /no token is accepted: it answered with status 404/)
   provider.answer = async () => old.answer
   assert.equal(await logIn(old), 'anna')

@@ -221,7 +221,7 @@ test('node.id is another name for broker.id', () => {
 
 /** The addresses that clients get from a broker on a machine with this name. */
 async function advertised(lines: string, ownName = async () => 'kafka1.example.com') {
-  const text = Buffer.from(`zookeeper.connect=localhost:2181\n${lines}`)
+  const text = Buffer.from(`zookeeper.connect=localhost:2181\n${lines}\nlog.dirs=/kafka`)
   const disk = { readFile: async () => text } as unknown as Disk
   const { listeners, warnings } = await readSettings(disk, 'server.properties', [], new Map(), ownName)
   return { hosts: listeners.map(one => `${one.name} ${one.advertisedHost}:${one.advertisedPort}`), warnings }

@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { anomaliesOf } from '../../../test-support/src/anomalies.ts'
-import { during, type SimulatedCluster, start } from '../../../test-support/src/simulation/cluster.ts'
+import {
+  during,
+  type SimulatedCluster,
+  start,
+  withoutSyncs,
+} from '../../../test-support/src/simulation/cluster.ts'
 import { Administrator } from './administrator.ts'
 import { isWhole } from './replicas.ts'
 import {
@@ -25,6 +30,7 @@ export const exactlyOnceSettings = {
   // A broker cannot detect a delayed request if the coordinator has moved away and back
   // (docs/concepts/exactly-once.md).
   'auto.leader.rebalance.enable': 'false',
+  ...withoutSyncs,
 }
 const maxDelayMs = 60
 const weekMs = 7 * 24 * 3_600_000

@@ -15,6 +15,7 @@ function quickToExpire() {
     'default.replication.factor': 1,
     'offsets.topic.replication.factor': 1,
     'transaction.state.log.replication.factor': 1,
+    'offsets.retention.minutes': 7 * 24 * 60,
     'offsets.retention.check.interval.ms': 1_000,
     'transaction.remove.expired.transaction.cleanup.interval.ms': 1_000,
     'zookeeper.session.timeout.ms': 6_000,

@@ -31,6 +31,18 @@ export function unprovokedFailures({ brokers, world }: SimulatedCluster): readon
   return found
 }
 
+/**
+ * Returns what the brokers have logged about damaged segments and journals. Where no fault changes synced data, a
+ * replay has caused that damage, and a repair from the other replicas would hide it.
+ */
+export function reportsOfDamage({ brokers }: SimulatedCluster): string[] {
+  const damage = /^.*(seems damaged|journal of \S+ is damaged|has newer records than the journal).*$/m
+  return brokers.flatMap(({ id, log }) => {
+    const line = damage.exec(log)?.[0]
+    return line === undefined ? [] : `broker ${id}: ${line}`
+  })
+}
+
 function causesOf(error: Error): Error[] {
   return [error, ...(error.cause instanceof Error ? causesOf(error.cause) : [])]
 }

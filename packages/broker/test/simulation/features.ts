@@ -6,8 +6,10 @@ function usualFeaturesOf(seed: number) {
     brokers: seed % 4 < 2 ? 3 : 4,
     servers: seed % 3 === 0 ? 3 : 1,
     observers: 0,
-    /** Whether records are synced to disk before they are acknowledged. */
-    isSynced: seed % 2 === 0,
+    /** Whether records are synced to disk before they are acknowledged, as by default. */
+    isSynced: seed % 9 < 6,
+    /** Whether the journal keeps its copies for the whole run, so that they outlast truncations and compactions. */
+    hasLongJournal: seed % 23 < 8,
     hasTwoDisks: seed % 7 < 3,
     hasAdministrator: seed % 5 < 2,
     hasNamesakes: seed % 5 === 3,

@@ -4,11 +4,9 @@ import { errorCode, incrementalAlterConfigs } from '@vivarium/kafka-protocol'
 import { during } from '../../../test-support/src/simulation/cluster.ts'
 import { clusterWithOrders } from './orders.ts'
 
-test('with flush.messages=1, acknowledged records survive a power loss on every follower (KAFKA-10533)', async () => {
+test('acknowledged records survive a power loss on every follower (KAFKA-10533)', async () => {
   for (let seed = 1; seed <= 4; seed++) {
-    const { world, cluster, client } = await clusterWithOrders(seed, [[1, 2, 3]], {
-      'log.flush.interval.messages': 1,
-    })
+    const { world, cluster, client } = await clusterWithOrders(seed, [[1, 2, 3]])
     const followers = cluster.brokers.slice(1)
     for (const { host } of followers) world.machine(host).disk.faults.latencyMs = [5, 10]
     // Enough for a new segment.

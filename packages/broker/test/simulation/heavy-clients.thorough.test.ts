@@ -20,6 +20,7 @@ import {
   incrementalAlterConfigs,
   offsetFetch,
   produce,
+  ZERO_UUID,
 } from '@vivarium/kafka-protocol'
 import { World } from '@vivarium/simulator'
 import { brokerPort, clusterOf, during, start } from '../../../test-support/src/simulation/cluster.ts'
@@ -174,7 +175,8 @@ async function clusterWithOffsets() {
   await ask(findCoordinator, 2, { key: 'any' })
   await world.until('the coordinator is loaded', 10_000, () => broker.groups.group('any', 0) === 0)
   for (const [offset, groupId] of groupIds.entries()) {
-    const offsets = partitions.map(partition => ({ ...partition, offset, leaderEpoch: -1, metadata: '' }))
+    const commit = { offset, leaderEpoch: -1, metadata: '', topicId: ZERO_UUID, isRestored: true }
+    const offsets = partitions.map(partition => ({ ...partition, ...commit }))
     assert.equal(await during(world, 'it commits', broker.groups.commit(groupId, offsets)), errorCode.NONE)
   }
   return cluster

@@ -1,6 +1,6 @@
 /**
  * Measures the controller of a large simulated cluster that loses a rack, gets it back, and is rebalanced.
- * The argument is the number of brokers. `benchmarks/operations.md` has the results.
+ * The argument is the number of brokers.
  *
  *     node --conditions=source --expose-gc --max-old-space-size=8000 packages/broker/test/simulation/large-cluster.ts 60
  *

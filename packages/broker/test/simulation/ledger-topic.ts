@@ -8,6 +8,8 @@ export const ledgerTopic = 'ledger'
  * new.
  */
 export const retentionMs = 3_600_000
+/** Records outlive this limit within a run. */
+export const shortRetentionMs = 1_500
 export const retentionBytes = 3_000
 const oldRecords = 20
 const valueBytes = 150
@@ -19,8 +21,8 @@ const maxBatchBytes = valueBytes + 100
  */
 export interface Demands {
   compaction: number
-  'retention.ms': number
   'retention.bytes': number
+  'short retention': number
   /** Remote storage was switched off, with the records in it. */
   'no remote storage': number
   /** The largest offset in a request to delete records. */
@@ -30,7 +32,7 @@ export interface Demands {
 interface Written {
   readonly key: string
   readonly value: string
-  readonly isOld: boolean
+  readonly sentMs: number
 }
 
 /**
@@ -71,8 +73,10 @@ export class LedgerPartition extends ClusterClient {
     const { chance } = this.world
     // Compaction must keep records whose key is their own.
     const key = chance.happens(0.7) ? `shared ${chance.below(3)}` : name
-    const written = { key, value: name.padEnd(valueBytes), isOld: this.#attempts++ < oldRecords }
-    const timestampMs = this.clock.wallMs() - (written.isOld ? 2 * retentionMs : 0)
+    const written = { key, value: name.padEnd(valueBytes), sentMs: this.world.nowMs }
+    // Retention by time must count from the arrival of these, too.
+    const isOld = this.#attempts++ < oldRecords
+    const timestampMs = this.clock.wallMs() - (isOld ? 2 * retentionMs : 0)
     const records = buildBatch({
       records: [{ key: Buffer.from(key), value: Buffer.from(written.value), timestampMs }],
     })
@@ -137,10 +141,10 @@ export class LedgerPartition extends ClusterClient {
     }
   }
 
-  #mayExpire(offset: number, { isOld }: Written): boolean {
+  #mayExpire(offset: number, { sentMs }: Written): boolean {
     const demands = this.#demands
     if (offset < demands.deletedBefore || demands['no remote storage'] > 0) return true
-    if (demands['retention.ms'] > 0 && isOld) return true
+    if (demands['short retention'] > 0 && this.world.nowMs - sentMs > shortRetentionMs) return true
     return demands['retention.bytes'] > 0 && (this.#attempts - offset) * maxBatchBytes >= retentionBytes
   }
 }

@@ -29,12 +29,9 @@ async function stoppedCluster({
     /** Empties a stopped broker's directory. Returns a function that brings its files back. */
     unmount(id: number, path = '/kafka') {
       const { disk } = world.machine(server(id).host)
-      const files = [...disk.image()].filter(([name]) => name.startsWith(`${path}/`))
+      const mount = disk.snapshot(path)
       disk.replace(path)
-      return () => {
-        disk.replace(path)
-        for (const [name, content] of files) disk.install(name, content)
-      }
+      return mount
     },
     async electUncleanly() {
       await run(site.admin.electLeaders([firstPartition], { isUnclean: true }))
@@ -188,4 +185,23 @@ test('under a controller that holds no survey, the empty replica leads at once',
   await site.run(site.zookeeper.setData(path, JSON.stringify({ ...registration, features: {} })))
   await site.boot(1)
   assert.equal(site.server(1).broker!.replicas.partition('t', 0)!.isLeader, true)
+})
+
+test('a reassignment cannot be cancelled while the added replica has the only copy', async () => {
+  const site = await scene(4)
+  const { world, server, admin, run } = site
+  await site.create([1, 2])
+  await site.write({ a: '1', b: '2' })
+  // Broker 4 never catches up, so the reassignment goes on.
+  world.partition([server(4).host], [server(1).host], false)
+  await run(admin.alterPartitionReassignments([{ ...firstPartition, replicas: [3, 4] }]))
+  await site.untilInSync([1, 2, 3])
+  for (const id of [4, 3, 2, 1]) await site.kill(id)
+  world.network.heal()
+  for (const id of [1, 2]) server(id).machine.disk.replace('/kafka')
+  await site.boot(1, 2, 3)
+  const cancel = admin.alterPartitionReassignments([{ ...firstPartition, replicas: null }])
+  await assert.rejects(run(cancel), /3.* would delete what may be the only copy/)
+  await run(admin.electLeaders([firstPartition], { isUnclean: true }))
+  assert.deepEqual(await site.read(), records)
 })

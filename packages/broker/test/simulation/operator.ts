@@ -9,7 +9,14 @@ import {
 import { during, type SimulatedCluster } from '../../../test-support/src/simulation/cluster.ts'
 import { Administrator } from './administrator.ts'
 import { disks } from './faults.ts'
-import { type Demands, LedgerPartition, ledgerTopic, retentionBytes, retentionMs } from './ledger-topic.ts'
+import {
+  type Demands,
+  LedgerPartition,
+  ledgerTopic,
+  retentionBytes,
+  retentionMs,
+  shortRetentionMs,
+} from './ledger-topic.ts'
 
 /** Settings that let retention and compaction act within a run. */
 export const maintenanceLimits = {
@@ -37,7 +44,12 @@ const changes: Readonly<Record<string, Change>> = {
     demands: 'compaction',
   },
   'compaction off': { of: 'topic', configs: { 'cleanup.policy': null } },
-  'retention by time': { of: 'topic', configs: { 'retention.ms': retentionMs }, demands: 'retention.ms' },
+  'retention by time': { of: 'topic', configs: { 'retention.ms': retentionMs } },
+  'short retention by time': {
+    of: 'topic',
+    configs: { 'retention.ms': shortRetentionMs },
+    demands: 'short retention',
+  },
   'retention by size': {
     of: 'topic',
     configs: { 'retention.bytes': retentionBytes },
@@ -95,8 +107,8 @@ export class Operator extends Administrator {
   readonly #hasTwoDisks: boolean
   readonly #demands: Demands = {
     compaction: 0,
-    'retention.ms': 0,
     'retention.bytes': 0,
+    'short retention': 0,
     'no remote storage': 0,
     deletedBefore: 0,
   }

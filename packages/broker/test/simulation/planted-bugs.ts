@@ -111,8 +111,19 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   'takes a sync for proof that the one before, which failed, did its work': {
     file: 'log-storage/src/log-writer.ts',
-    right: '      this.#wake()\n    } catch (error) {\n      this.fail(error as Error)\n    }',
-    wrong: '      this.#wake()\n    } catch (error) {\n      void error\n    }',
+    right: '      this.#advance()\n    } catch (error) {\n      this.fail(error as Error)\n    }',
+    wrong: '      this.#advance()\n    } catch (error) {\n      void error\n    }',
+  },
+  'releases the journal before the segments are synced': {
+    file: 'log-storage/src/journal/journal.ts',
+    right: 'await eachInParallel(holders.values(), ({ log }) => log.syncCopied())',
+    wrong: '',
+  },
+  'replays records that a truncation or a compaction has removed': {
+    file: 'log-storage/src/journal/journal.ts',
+    right: 'if (!this.#allHolders().some(hasCopies)) return',
+    wrong: 'return',
+    also: [{ file: 'log-storage/src/journal/replay.ts', right: 'return differs', wrong: 'return false' }],
   },
   'obeys control requests from before its registration': {
     file: 'broker/src/kafka-broker.ts',
@@ -180,9 +191,9 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     wrong: '',
   },
   'does not sync the commits of a synced topic': {
-    file: 'broker/src/metadata/synced-topics.ts',
-    right: 'this.#names.size > 0 && coordinatorTopics',
-    wrong: 'this.#names.size < 0 && coordinatorTopics',
+    file: 'broker/src/metadata/entity-configs.ts',
+    right: 'return isInternal ? new Map',
+    wrong: 'return false ? new Map',
   },
   'aborts a transaction that its coordinator knows': {
     file: `${transactions}/hanging-verdicts.ts`,
@@ -202,6 +213,8 @@ const requirements: Readonly<Record<string, Parameters<typeof requireFeatures>[0
   ...Object.fromEntries(Object.keys(machineBugs).map(name => [name, ['isAboutMachines'] as const])),
   'counts records as durable that are not synced': ['isSynced'],
   'takes a sync for proof that the one before, which failed, did its work': ['isSynced'],
+  'releases the journal before the segments are synced': ['isSynced'],
+  'replays records that a truncation or a compaction has removed': ['isSynced', 'hasLongJournal'],
   'lets a fenced producer end the transaction of the next one': ['hasTransactions'],
   'takes the first batch of a transaction for one of the last': ['hasTransactions'],
   'keeps the offsets of aborted transactions': ['hasTransactions'],

@@ -10,7 +10,7 @@ import {
   offsetFetch,
   stopReplica,
 } from '@vivarium/kafka-protocol'
-import { during, type SimulatedCluster } from '../../../test-support/src/simulation/cluster.ts'
+import { during, type SimulatedCluster, withoutSyncs } from '../../../test-support/src/simulation/cluster.ts'
 import { Administrator } from './administrator.ts'
 import { clusterWithOrders as cluster, createTopic } from './orders.ts'
 
@@ -93,8 +93,8 @@ test('a write that waits for a dying follower is acknowledged once, and stored o
 })
 
 test('a follower reports only records that it has written, even if its leader begins a new epoch in the meantime', async () => {
-  // With heartbeats, a disk as slow as this one would count as hung.
-  const settings = { 'vivarium.fast.failover.timeout.ms': 0 }
+  // With heartbeats, a disk as slow as this one would count as hung. With syncs, its broker would leave the ISR.
+  const settings = { 'vivarium.fast.failover.timeout.ms': 0, ...withoutSyncs }
   const { world, cluster: made, client } = await cluster(6, [[1, 2, 3]], settings)
   const [leader, follower, other] = made.brokers.map(({ broker }) => broker!.replicas.partition('orders', 0)!)
   world.machine(made.brokers[1]!.host).disk.faults.latencyMs = [1_000, 1_000]

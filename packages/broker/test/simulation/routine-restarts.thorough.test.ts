@@ -142,5 +142,5 @@ test('brokers name the cause when ZooKeeper has lost its volume', async () => {
   one.kill()
   one.boot()
   await world.until('it exits', 5_000, () => !one.isUp)
-  assert.match(String(one.failure), /if ZooKeeper has lost its data, mount/)
+  assert.match(String(one.failure), /If ZooKeeper has lost its data, mount/)
 })

@@ -1,8 +1,8 @@
-// Without flush.messages, no write may wait for a sync (KAFKA-9693, KAFKA-15046).
+// On brokers that have opted out of syncing each record, no write may wait for a sync (KAFKA-9693, KAFKA-15046).
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { deleteRecords, errorCode } from '@vivarium/kafka-protocol'
-import { during } from '../../../test-support/src/simulation/cluster.ts'
+import { during, withoutSyncs } from '../../../test-support/src/simulation/cluster.ts'
 import { Administrator } from './administrator.ts'
 import { clusterWithOrders } from './orders.ts'
 
@@ -17,24 +17,29 @@ async function clusterWithSlowSyncs(slowIds: readonly number[], settings: Record
       await congestion?.promise
       await sync(...args)
     }
-  const made = await clusterWithOrders(1, [[1, 2]], settings, ({ world, brokers }) => {
-    for (const { host } of brokers.filter(({ id }) => slowIds.includes(id))) {
-      const { disk } = world.machine(host)
-      const accessFor = disk.accessFor.bind(disk)
-      disk.accessFor = life => {
-        const access = accessFor(life)
-        return {
-          ...access,
-          replaceFile: held(access.replaceFile),
-          syncDirectory: held(access.syncDirectory),
-          open: async (path, mode) => {
-            const file = await access.open(path, mode)
-            return { ...file, sync: held(file.sync) }
-          },
+  const made = await clusterWithOrders(
+    1,
+    [[1, 2]],
+    { ...withoutSyncs, ...settings },
+    ({ world, brokers }) => {
+      for (const { host } of brokers.filter(({ id }) => slowIds.includes(id))) {
+        const { disk } = world.machine(host)
+        const accessFor = disk.accessFor.bind(disk)
+        disk.accessFor = life => {
+          const access = accessFor(life)
+          return {
+            ...access,
+            replaceFile: held(access.replaceFile),
+            syncDirectory: held(access.syncDirectory),
+            open: async (path, mode) => {
+              const file = await access.open(path, mode)
+              return { ...file, sync: held(file.sync) }
+            },
+          }
         }
       }
-    }
-  })
+    },
+  )
   const { world, cluster, client } = made
   const write = async () =>
     assert.equal(

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { addPartitionsToTxn, endTxn, errorCode, initProducerId } from '@vivarium/kafka-protocol'
-import { during } from '../../../test-support/src/simulation/cluster.ts'
+import { during, withoutSyncs } from '../../../test-support/src/simulation/cluster.ts'
 import { clusterWithOrders, createTopic } from './orders.ts'
 
 const leader = { id: 1, epoch: -1 }
@@ -27,7 +27,7 @@ async function countingCluster(t: TestContext, settings: Record<string, number> 
   const made = await clusterWithOrders(
     1,
     [[1]],
-    { 'log.segment.bytes': 1_000_000, ...settings },
+    { 'log.segment.bytes': 1_000_000, 'vivarium.journal.bytes': 1_000_000, ...settings },
     ({ world, brokers }) => {
       const machine = world.machine(brokers[0]!.host)
       const start = machine.start.bind(machine)
@@ -39,6 +39,7 @@ async function countingCluster(t: TestContext, settings: Record<string, number> 
             calls.push('open')
             count(file, { read: 'pread', write: 'pwritev', sync: 'fdatasync', size: 'fstat' })
           }
+          if (path.includes('.journal')) count(file, { writeDurably: 'pwritev with O_DSYNC' })
           return file
         }
         const listen: typeof network.listen = (address, onConnection, options) => {
@@ -65,13 +66,18 @@ async function countingCluster(t: TestContext, settings: Record<string, number> 
   return { world, cluster, client, write, calls, callsOf }
 }
 
-test('a produce request costs one write to the log, and one to the socket', async t => {
+test('a produce request costs one write each to the log, the journal and the socket', async t => {
   const { write, callsOf } = await countingCluster(t)
+  assert.deepEqual(await callsOf(write), ['pwritev', 'pwritev with O_DSYNC', 'write'])
+})
+
+test('without syncs, a produce request costs one write to the log, and one to the socket', async t => {
+  const { write, callsOf } = await countingCluster(t, withoutSyncs)
   assert.deepEqual(await callsOf(write), ['pwritev', 'write'])
 })
 
-test('with flush.messages=1, pipelined requests share their syncs', async t => {
-  const { write, callsOf } = await countingCluster(t, { 'log.flush.interval.messages': 1 })
+test('without a journal, pipelined requests share their syncs', async t => {
+  const { write, callsOf } = await countingCluster(t, { 'vivarium.journal.bytes': 0 })
   assert.deepEqual(await callsOf(write), ['fdatasync', 'pwritev', 'write'])
   const calls = await callsOf(() => Promise.all(Array.from({ length: 20 }, write)))
   assert.ok(calls.filter(call => call === 'fdatasync').length <= 3, calls.join())
@@ -121,5 +127,5 @@ test('a commit is answered before any work is spent on its markers', async t => 
   }
   assert.equal((await during(world, 'the commit is answered', commit()))?.errorCode, errorCode.NONE)
   await world.pass(100)
-  assert.deepEqual(calls.slice(0, 2), ['write', 'marker'])
+  assert.deepEqual(calls.slice(0, 3), ['pwritev with O_DSYNC', 'write', 'marker'])
 })

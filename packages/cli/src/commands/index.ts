@@ -62,6 +62,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     ),
     backup: entry('Back up a running cluster; list and verify backups.', () => import('./backup.ts')),
     restore: entry('Restore from a backup, or from remote storage.', () => import('./restore/restore.ts')),
+    rewind: entry('Take a stream application back to a backup.', () => import('./rewind.ts')),
     mirror: entry('Copy another Kafka cluster, with the same offsets.', () => import('./mirror/mirror.ts')),
     'ok-to-stop': entry('Check whether servers can stop without an outage.', () => import('./ok-to-stop.ts')),
     rebalance: entry('Balance bytes, replicas and leaders across brokers.', async () => ({
@@ -72,6 +73,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     })),
     'skip-damaged': entry('Skip records that cannot be repaired.', () => import('./skip-damaged.ts')),
     undelete: entry('Bring back a deleted topic.', () => import('./undelete.ts')),
+    replay: entry('Send dead letters back to their topics.', () => import('./replay.ts')),
     'zk-history': entry('Show the changes of a znode.', () => import('./zk-history/zk-history.ts')),
     'zk-restore': entry('Write znodes back as they were.', () => import('./zk-history/zk-restore.ts')),
     bench: entry('Measure a cluster in ten seconds.', () => import('./bench.ts')),
@@ -89,6 +91,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     })),
   },
   'One server, with your own settings': {
+    init: entry('Write the configuration files, to edit them.', () => import('./init.ts')),
     'zookeeper-server-start': entry('Start a ZooKeeper server.', () => server('startZooKeeper')),
     'zookeeper-server-stop': entry('Stop the ZooKeeper servers.', () => server('stopZooKeeper')),
     zkServer: entry(

@@ -26,5 +26,6 @@ export function respelled(argv: readonly string[]): string[] {
     const meaning = spellings.get(argv.slice(0, length).join(' '))
     if (meaning !== undefined) return [...meaning.split(' '), ...argv.slice(length)]
   }
-  return [...argv]
+  // Apache's scripts, as the manual and other tutorials write them.
+  return argv.map((word, index) => (index === 0 ? word.replace(/\.sh$/, '') : word))
 }

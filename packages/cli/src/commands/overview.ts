@@ -1,5 +1,7 @@
 // The two lists of commands: `vivarium --help`, which fits on one screen, and `vivarium commands`, which has
 // them all.
+import { relative } from 'node:path'
+import { manualDirectory } from '../installation.ts'
 import { tool } from '../tool/tool.ts'
 
 type Groups = Readonly<
@@ -45,13 +47,14 @@ export function overviewText(): string {
     const lines = rows.map(([names, about]) => `  ${names.join(' ').padEnd(width)}${about}\n`)
     return `${task}:\n${lines.join('')}`
   })
+  const manual = manualDirectory === null ? '' : ` The manual is in ${relative('.', manualDirectory) || '.'}.`
   return `ZooKeeper and Kafka, together.
 
 Usage: vivarium <command> [options]
 
 ${sections.join('')}
 vivarium <command> --help shows examples. vivarium commands lists all commands,
-including Apache's tools, which bin/ also has under their own names.
+including Apache's tools.${manual}
 `
 }
 

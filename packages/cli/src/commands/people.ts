@@ -32,7 +32,7 @@ const spec = {
     'vivarium users remove ben',
   ],
   notes:
-    'Prompts for the password, or reads it from standard input. The dashboard requires a login from the next start of the cluster on; later changes take effect immediately.',
+    'Prompts for the password, or reads it from standard input. An existing user keeps the role and the limits that you do not give; to lift limits, remove the user first. The dashboard requires a login from the next start of the cluster on; later changes take effect immediately.',
 } as const
 
 /**
@@ -69,7 +69,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     if (!Object.hasOwn(people, name)) throw new UsageError(`There is no user ${name} in ${path}`)
     delete people[name]
   } else {
-    const given = options.filled('role') ?? spec.options.role.default
+    const given = options.filled('role') ?? people[name]?.role ?? spec.options.role.default
     // The file has the role `admin` under its older name.
     const role = given === 'admin' ? 'administer' : given
     if (!['read', 'write', 'administer'].includes(role))
@@ -78,7 +78,10 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       const list = options.filled(option)?.split(',')
       return list === undefined ? {} : { [option]: list.map(pattern => pattern.trim()) }
     }
+    // A new password must not lift a user's limits.
+    const { password: _, ...kept } = people[name] ?? {}
     people[name] = {
+      ...kept,
       role,
       ...(!options.has('no-password') && { password: await hashPassword(await askPassword(name, io)) }),
       ...patterns('topics'),
@@ -88,8 +91,19 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   }
   await nodeDisk.makeDirectory(dirname(path))
   await nodeDisk.replaceFile(path, `${JSON.stringify(content, null, 2)}\n`, { isSecret: true })
-  out.result({ [action]: name }, `${action === 'add' ? 'Saved' : 'Removed'} ${name} in ${path}.\n`)
+  const text =
+    action === 'add'
+      ? `Saved ${name} in ${path}, with ${accessOf(people[name]!)}`
+      : `Removed ${name} in ${path}`
+  out.result({ [action]: name }, `${text}.\n`)
 })
+
+function accessOf({ role, topics, groups }: People['people'][string]): string {
+  const limits = Object.entries({ topics, groups }).map(([kind, names]) =>
+    names === undefined ? `all ${kind}` : `the ${kind} ${names.join(', ')}`,
+  )
+  return `the role ${role === 'administer' ? 'admin' : role} for ${limits.join(' and ')}`
+}
 
 async function read(path: string): Promise<People> {
   if (!existsSync(path)) return { people: {} }

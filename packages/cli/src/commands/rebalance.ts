@@ -1,7 +1,6 @@
-import { type Cluster, KafkaError, ServerError } from '@vivarium/kafka-client'
-import { listKept } from '@vivarium/kafka-client/internal'
+import { askRebalancer, keptTopicWarnings, type RebalancerRequest, Refusal } from '@vivarium/jobs/internal'
+import type { Cluster } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
-import { rebalance as rebalanceApi } from '@vivarium/kafka-protocol/internal'
 import type { CommandIo } from '../io.ts'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { row } from '../kafka-tools/table.ts'
@@ -112,48 +111,23 @@ async function execute(
   if (status.drained.length > 0)
     out.text(`Brokers that get no new replicas until vivarium drain --undo: ${status.drained.join(', ')}\n`)
   if (request.action === 'start' && request.brokers.length > 0)
-    await warnOfKeptTopics(cluster, [...status.drained, ...request.brokers], io)
+    for (const warning of await keptTopicWarnings(cluster, [...status.drained, ...request.brokers]))
+      io.stderr.write(`Warning: ${warning}\n`)
   if (request.validateOnly && out.isForTerminal) out.notice(dryRunNotice)
   return waits && status.state === 'cancelled' ? 1 : 0
-}
-
-/**
- * Warns about each deleted topic that can still be undeleted, if one of its partitions exists only on the
- * drained brokers. A drain does not move the partitions of deleted topics, so removing the drained brokers
- * would lose that data.
- */
-async function warnOfKeptTopics(cluster: Cluster, drained: readonly number[], io: CommandIo): Promise<void> {
-  try {
-    for (const { name, partitions } of await listKept(cluster, null)) {
-      if (!partitions.some(({ isr }) => isr.length > 0 && isr.every(id => drained.includes(id)))) continue
-      io.stderr.write(
-        `Warning: only drained brokers have some partitions of the deleted topic ${name}. If you need it, run vivarium undelete ${name} before you remove them\n`,
-      )
-    }
-  } catch (error) {
-    if (!(error instanceof KafkaError)) throw error
-    io.stderr.write(
-      `Warning: could not check whether the drained brokers keep deleted topics: ${error.message}\n`,
-    )
-  }
 }
 
 type Request = ReturnType<typeof requestOf>
 type Status = Awaited<ReturnType<typeof ask>>
 
-async function ask(cluster: Cluster, request: object) {
-  const status = await cluster
-    .controller(rebalanceApi, request, answer => [answer.errorCode])
-    .catch(error => {
-      if (error.code !== errorCode.UNSUPPORTED_VERSION) throw error
-      throw new ToolError(
-        'Some brokers run Apache Kafka or an earlier release. Fix: use the dashboard or kafka-reassign-partitions.sh',
-      )
-    })
-  if (status.errorCode === errorCode.NONE) return status
-  throw status.problem === ''
-    ? new ServerError(status.errorCode, 'rebalancing')
-    : new ToolError(status.problem)
+function ask(cluster: Cluster, request: RebalancerRequest) {
+  return askRebalancer(cluster, request).catch(error => {
+    if (error instanceof Refusal) throw new ToolError(error.message)
+    if (error.code !== errorCode.UNSUPPORTED_VERSION) throw error
+    throw new ToolError(
+      'Some brokers run Apache Kafka or an earlier release. Fix: use the dashboard or kafka-reassign-partitions.sh',
+    )
+  })
 }
 
 function progressText({ state, problem, partitionsLeft, bytesLeft }: Status, out: Output): string {

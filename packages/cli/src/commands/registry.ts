@@ -1,4 +1,5 @@
-import { ConfigError, createLog, kafkaLayout } from '@vivarium/platform'
+import { ConfigError, createLog, kafkaLayout, type Log } from '@vivarium/platform'
+import { stopStart } from '@vivarium/platform/internal'
 import {
   contextOptions,
   nodeClock,
@@ -8,6 +9,7 @@ import {
   onStopSignal,
 } from '@vivarium/platform/node'
 import { readSettings, SchemaRegistryServer, settingsFor } from '@vivarium/registry'
+import { refuseOpenPort } from '@vivarium/registry/internal'
 import type { CommandIo } from '../io.ts'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
 import { chosenProfile } from '../tool/profiles.ts'
@@ -44,7 +46,7 @@ export const run = tool(spec, async (options, io, out) => {
   const world = { clock: nodeClock, network: nodeNetwork, random: nodeRandom, log }
   const stopped = new Promise<void>(resolve => onStopSignal(() => resolve()))
   try {
-    const registry = new SchemaRegistryServer(await settingsOf(options, io), world)
+    const registry = new SchemaRegistryServer(await settingsOf(options, io, log), world)
     const urls = await registry.start()
     out.event(
       { urls },
@@ -58,9 +60,13 @@ export const run = tool(spec, async (options, io, out) => {
   }
 })
 
-async function settingsOf(options: Given<typeof spec>, io: CommandIo) {
+async function settingsOf(options: Given<typeof spec>, io: CommandIo, log: Log) {
   const [file] = options.words
-  if (file !== undefined) return (await readSettings(nodeDisk, file, contextOptions)).settings
+  if (file !== undefined) {
+    const { settings, warnings } = await readSettings(nodeDisk, file, contextOptions)
+    for (const warning of warnings) log.warn(warning)
+    return settings
+  }
   const servers = options.value('bootstrap-server')
   const profile = servers === null ? await chosenProfile(options.value('cluster')) : null
   const security = await securityIn(options.value('command-config') ?? profile?.commandConfig ?? null, io)
@@ -71,5 +77,7 @@ async function settingsOf(options: Given<typeof spec>, io: CommandIo) {
     port: options.integer('port', { min: 0, max: 65535 }) ?? 8081,
     tls: null,
   }
-  return settingsFor({ bootstrapServers, ...security }, [listener])
+  const brokers = { bootstrapServers, ...security }
+  refuseOpenPort(brokers, [listener], stopStart)
+  return settingsFor(brokers, [listener])
 }

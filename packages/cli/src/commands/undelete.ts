@@ -25,6 +25,7 @@ const spec = {
     'topic-id': { argument: '<id>', about: 'The topic id, if several deleted topics have the same name.' },
     list: { about: 'List the deleted topics that are still kept.' },
     purge: { about: 'Permanently erase the deleted topics with this name now.' },
+    partial: { about: 'Bring the topic back although no live broker has some of its partitions.' },
     ...changeOptions,
   },
   examples: [
@@ -40,6 +41,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const id = options.filled('topic-id')
   const name = options.has('list') || id !== null ? options.filled('topic') : options.required('topic')
   const isPlanOnly = isDryRun(options)
+  const how = { isPartial: options.has('partial') }
   await withCluster(options, io, async cluster => {
     const found = (await listKept(cluster, name)).filter(({ topicId }) => id === null || topicId === id)
     if (options.has('list'))
@@ -75,7 +77,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       )
     if (isPlanOnly) {
       const [kept] = found as [KeptTopic]
-      const obstacle = await obstacleToUndelete(cluster, kept)
+      const obstacle = await obstacleToUndelete(cluster, kept, how)
       if (obstacle !== null) throw new ToolError(`Cannot undelete topic ${kept.name}: ${obstacle}`)
       if ((await cluster.refresh([kept.name])).length > 0)
         out.notice('Would replace the topic of the same name, which never had a record.\n')
@@ -85,7 +87,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       )
       return out.notice(dryRunNotice)
     }
-    const topic = await undelete(cluster, found[0]!)
+    const topic = await undelete(cluster, found[0]!, how)
     for (const notice of topic.notices) out.notice(`${notice}\n`)
     out.result(
       rowOf(topic, out).data,

@@ -29,8 +29,7 @@ export async function resolveClientProperties(
   given: ReadonlyMap<string, Property>,
   environment: NodeJS.ProcessEnv = process.env,
 ): Promise<Map<string, string>> {
-  const warn = (message: string) => process.stderr.write(`WARNING: ${message}\n`)
-  const sources = { disk: nodeDisk, environment, jvmFlags: jvmFlags(), warn }
+  const sources = { disk: nodeDisk, environment, jvmFlags: jvmFlags() }
   try {
     const properties = await resolveReferences(given, sources)
     rememberSecrets(properties)

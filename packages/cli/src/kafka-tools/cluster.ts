@@ -1,6 +1,6 @@
 import { Cluster, type ClusterOptions, ConnectionError } from '@vivarium/kafka-client'
 import { type MetadataResponse, metadata } from '@vivarium/kafka-protocol'
-import { type Address, formatAddress } from '@vivarium/platform'
+import { type Address, formatAddress, parseAddress } from '@vivarium/platform'
 import { reportIfBug, splitList } from '@vivarium/platform/internal/base'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { speaksTls } from '../speaks-tls.ts'
@@ -73,9 +73,9 @@ export function parseAddresses(text: string): Address[] {
   if (entries.length > maxBootstrapServers)
     throw new ToolError(`--bootstrap-server names more than ${maxBootstrapServers} brokers`)
   return entries.map(entry => {
-    const [, host, port] = /^(?:\w+:\/\/)?\[?([^[\]]+?)\]?:(\d{1,5})$/.exec(entry) ?? []
-    if (host === undefined || Number(port) < 1 || Number(port) > 65_535)
+    const address = parseAddress(entry)
+    if (!address?.host || address.port === 0)
       throw new ToolError(`Invalid url in bootstrap.servers: ${entry} is not of the form host:port`)
-    return { host, port: Number(port) }
+    return address
   })
 }

@@ -1,7 +1,7 @@
 // Parses the times, durations and files that name the new offsets of a group.
 import type { PartitionOffset } from '@vivarium/kafka-client'
-import { splitLines } from '@vivarium/platform'
-import { pushTo } from '@vivarium/platform/internal/base'
+import { parseIsoDuration, pushTo } from '@vivarium/platform/internal/base'
+import { type Info, parse } from 'csv-parse/sync'
 import { UsageError } from '../tool/options.ts'
 import { parseTime } from '../tool/quantities.ts'
 
@@ -16,10 +16,9 @@ export function parseDateTime(text: string): number {
 
 /** Converts a duration such as `P1DT2H30M` to milliseconds. Throws a UsageError. */
 export function parseDuration(text: string): number {
-  const parts = /^P(?:(\d+)D)?(?:T(?:(\d+)H)?(?:(\d+)M)?(?:(\d+(?:\.\d+)?)S)?)?$/i.exec(text)
-  if (parts === null || /[PT]$/i.test(text)) throw new UsageError(`${text} is not of the form PnDTnHnMnS`)
-  const [, days, hours, minutes, seconds] = parts.map(part => Number(part ?? 0))
-  return ((days! * 24 + hours!) * 60 + minutes!) * 60_000 + seconds! * 1000
+  const ms = parseIsoDuration(text)
+  if (ms === null) throw new UsageError(`${text} is not of the form PnDTnHnMnS`)
+  return ms
 }
 
 /**
@@ -29,19 +28,33 @@ export function parseDuration(text: string): number {
  */
 export function parseCsv(text: string, groups: readonly string[]): Map<string, PartitionOffset[]> {
   const result = new Map<string, PartitionOffset[]>()
-  for (const [index, line] of splitLines(text).entries()) {
-    if (/^[\s,;]*$/.test(line) || (index === 0 && /^sep=.$/.test(line))) continue
-    const cells = line
-      .replace(/[\s,;]+$/, '')
-      .split(/[,;\t]/)
-      .map(cell => cell.trim().replace(/^"(.*)"$/, '$1'))
+  for (const { record, info } of rowsOf(text)) {
+    const cells = record.slice(0, record.findLastIndex(cell => cell !== '') + 1)
     const [group, topic, partition, offset] = cells.length === 3 ? [groups[0], ...cells] : cells
     const isWhole = cells.length === 3 || (cells.length === 4 && group !== '')
     if (!isWhole || topic === '' || !/^\d{1,9}$/.test(partition!) || !/^\d{1,15}$/.test(offset!))
-      throw new UsageError(`line ${index + 1} of the CSV is not of the form topic,partition,offset: ${line}`)
+      throw new UsageError(
+        `line ${info.lines} of the CSV is not of the form topic,partition,offset: ${cells}`,
+      )
     if (cells.length === 3 && groups.length !== 1)
       throw new UsageError('the CSV names no groups, but several were given')
     pushTo(result, group!, { topic: topic!, partition: Number(partition), offset: Number(offset) })
   }
   return result
+}
+
+function rowsOf(text: string): { record: string[]; info: Info }[] {
+  try {
+    return parse(text, {
+      delimiter: [',', ';', '\t'],
+      record_delimiter: ['\r\n', '\r', '\n'],
+      from_line: text.startsWith('sep=') ? 2 : 1,
+      skip_records_with_empty_values: true,
+      relax_column_count: true,
+      trim: true,
+      info: true,
+    }) as unknown as { record: string[]; info: Info }[]
+  } catch (error) {
+    throw new UsageError(`the CSV is invalid: ${(error as Error).message}`)
+  }
 }

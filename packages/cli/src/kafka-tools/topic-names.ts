@@ -1,5 +1,5 @@
 import { internalTopics, topicNameProblem } from '@vivarium/broker/metadata'
-import { givenPattern } from '@vivarium/platform/internal'
+import { javaPattern } from '@vivarium/platform/internal'
 import { UsageError } from '../tool/options.ts'
 import { ToolError } from '../tool/tool.ts'
 
@@ -32,8 +32,16 @@ export function wholeName(pattern: string): RegExp {
     .replaceAll(' ', '')
     .replace(/^["']+|["']+$/g, '')
   try {
-    return givenPattern(alternatives, 'whole', 'u')
+    return javaPattern(alternatives, 'whole')
   } catch {
     throw new UsageError(`${pattern} is an invalid regex.`)
   }
+}
+
+/**
+ * Escapes the dots of the plain names in a list of names and patterns. A command that changes `shop.orders`
+ * must not change `shop-orders` too.
+ */
+export function withLiteralNames(pattern: string): string {
+  return pattern.replace(/[^,|]+/g, part => (/^[\w.\s"'-]+$/.test(part) ? part.replaceAll('.', '\\.') : part))
 }

@@ -94,7 +94,10 @@ async function newestSamples(cluster: Cluster): Promise<Samples> {
 async function newestByKey<T>(cluster: Cluster, topic: string, last: number): Promise<Map<string, T>> {
   const values = new Map<string, T>()
   if ((await cluster.refresh([topic])).length === 0) return values
-  for await (const records of readTopics(cluster, [{ topic, last }], { untilEnd: true }))
+  for await (const records of readTopics(cluster, [{ topic, last }], {
+    isReadCommitted: false,
+    untilEnd: true,
+  }))
     for (const { key, value } of records) {
       const parsed: T | null = value === null ? null : tryParseJson(value.toString())
       if (parsed == null) values.delete(`${key}`)

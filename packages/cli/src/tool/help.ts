@@ -31,7 +31,8 @@ export function exitCodesOf(spec: ToolSpec): Record<number, string> {
 /** Formats the help of a tool. It begins with examples, because most readers need nothing more. */
 export function helpText(declared: ToolSpec, isShortName = false): string {
   const spec = isShortName ? underShortName(declared) : declared
-  const options = Object.entries(allOptions(spec))
+  const hidden = isShortName ? rareOptionsOf(declared) : []
+  const options = Object.entries(allOptions(spec)).filter(([name]) => !hidden.includes(name))
   const kinds = new Set(options.flatMap(([, { quantity }]) => quantity?.kind ?? []))
   const forms = [...kinds].map(kind => `${quantityHelp[kind].argument} is ${quantityHelp[kind].forms}.`)
   const exitCodes = Object.entries(exitCodesOf(declared)).map(([code, meaning]) => `${code} ${meaning}`)
@@ -41,11 +42,20 @@ export function helpText(declared: ToolSpec, isShortName = false): string {
     ['Examples:', ...spec.examples].join('\n  '),
     `Usage: ${usage}`,
     ['Options:', ...options.map(([name, option]) => optionLine(name, option))].join('\n  '),
+    hidden.length > 0 &&
+      `Apache’s other options work too. They are listed by: vivarium ${declared.name} --help`,
     forms.join('\n'),
     spec.notes,
     `Exit codes: ${exitCodes.join('; ')}.`,
   ]
   return `${sections.filter(Boolean).join('\n\n')}\n`
+}
+
+/** The options of Apache's tool that the help of its short name leaves out. */
+function rareOptionsOf({ options, short }: ToolSpec): string[] {
+  if (short?.everydayOptions === undefined) return []
+  const shown = [...short.everydayOptions, ...Object.keys(short.options ?? {})]
+  return Object.keys(options).filter(name => !shown.includes(name))
 }
 
 function optionLine(name: string, option: OptionSpec): string {

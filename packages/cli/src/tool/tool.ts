@@ -1,4 +1,5 @@
 import type { Command, CommandIo } from '../io.ts'
+import { unreadableInput } from '../standard-input.ts'
 import { version } from '../version.ts'
 import { helpText } from './help.ts'
 import {
@@ -75,7 +76,7 @@ export function tool<Name extends string>(
           io.stderr.write(`WARNING: --${name} had no effect on this command.\n`)
       return exitCode || (out.isIncomplete ? 1 : 0)
     } catch (thrown) {
-      const error = withoutSecrets(thrown)
+      const error = isErrorOfInput(thrown, io) ? unreadableInput(thrown) : withoutSecrets(thrown)
       clearProgress(io.stderr)
       if (error instanceof UsageError) {
         const examples = short === undefined ? '' : examplesFor(grammar, argv)
@@ -93,4 +94,8 @@ export function tool<Name extends string>(
     }
   }
   return Object.assign(command, { spec })
+}
+
+function isErrorOfInput(error: unknown, io: CommandIo): error is Error {
+  return error instanceof Error && 'syscall' in error && error === (io.stdin as NodeJS.ReadStream).errored
 }

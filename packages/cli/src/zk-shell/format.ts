@@ -1,4 +1,5 @@
 import type { Acl, Stat } from '@vivarium/zookeeper-protocol'
+import { permissionLetters, permissionsByLetter } from '@vivarium/zookeeper-protocol/internal'
 
 /** Formats a stat as Apache's zkCli does. */
 export function statLines(stat: Stat): string {
@@ -40,19 +41,6 @@ export function aclLines(acl: readonly Acl[]): string {
   return acl.map(({ perms, id }) => `'${id.scheme},'${id.id}\n: ${permissionLetters(perms)}`).join('\n')
 }
 
-/** Letters and bits of permissions, in the order of printing. */
-const permissions = [
-  ['c', 4],
-  ['d', 8],
-  ['r', 1],
-  ['w', 2],
-  ['a', 16],
-] as const
-
-function permissionLetters(perms: number): string {
-  return permissions.map(([letter, bit]) => ((perms & bit) === 0 ? '' : letter)).join('')
-}
-
 /**
  * Parses `world:anyone:cdrwa,digest:user:hash:rw`. The id may contain colons. Throws an Error that names the
  * invalid part.
@@ -68,9 +56,9 @@ export function parseAcl(text: string): Acl[] {
 }
 
 function bitOf(letter: string): number {
-  const found = permissions.find(([own]) => own === letter)
+  const found = permissionsByLetter.get(letter)
   if (found === undefined) throw new Error(`Unknown perm type: ${letter}`)
-  return found[1]
+  return found
 }
 
 /** Formats bytes in hexadecimal and as text, 16 per line. */

@@ -1,3 +1,4 @@
+import { undeletableAmong } from '@vivarium/backup/internal/znode-rehearsal'
 import { errorCode, type ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
 import { dryRunNotice } from '../tool/conventions.ts'
 import type { Context, ShellCommand } from './command.ts'
@@ -147,9 +148,17 @@ const removeAll: ShellCommand = {
     const { zk } = context
     const concurrency = numberOf(values.get('b') ?? String(batchSize), '-b')
     if (concurrency < 1) throw new UsageError('-b takes a positive number')
-    if (switches.has('dry-run')) return printDryRun(await subtree(zk, words[0]!), context)
+    const paths = await subtree(zk, words[0]!)
+    const denied = (await undeletableAmong(zk, paths)).map(
+      path => `\n  ${path} (its parent's ACL forbids it)`,
+    )
+    if (denied.length > 0)
+      throw new ShellError(
+        `Failed to delete some node(s) in the subtree! Nothing was deleted, because of:${denied.join('')}`,
+      )
+    if (switches.has('dry-run')) return printDryRun(paths, context)
     // The list has parents before their children, but children must be deleted first.
-    const paths = (await subtree(zk, words[0]!)).reverse()
+    paths.reverse()
     const refusals = new Refusals()
     for (let at = 0; at < paths.length; at += concurrency) {
       const batch = paths.slice(at, at + concurrency)

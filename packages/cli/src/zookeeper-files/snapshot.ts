@@ -16,14 +16,9 @@ export interface Snapshot {
   nodes: SnapshotNode[]
 }
 
-/**
- * Loads a snapshot file as a server does. If `path` is null, returns the initial data tree of a new server.
- */
-export async function loadTree(
-  path: string | null,
-): Promise<{ tree: DataTree; sessions: Map<bigint, number> }> {
+/** Loads a snapshot file as a server does. */
+async function loadTree(path: string): Promise<{ tree: DataTree; sessions: Map<bigint, number> }> {
   const tree = new DataTree({ hashSeed: 0, extendedTypes: true, digests: false })
-  if (path === null) return { tree, sessions: new Map() }
   const sessions = await readInto(nodeDisk, { path, name: basename(path), zxid: 0n }, tree).catch(error => {
     throw new ToolError(error.code === 'ENOENT' ? `There is no file ${path}` : error.message)
   })

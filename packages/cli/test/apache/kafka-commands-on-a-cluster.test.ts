@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -249,4 +250,72 @@ test('the supported versions of a broker are listed', async () => {
       `^${bootstrap} \\(id: 1 rack: null\\) -> \\(\n\tProduce\\(0\\): \\d+ to \\d+ \\[usable: \\d+\\],\n`,
     ),
   )
+})
+
+/** Creates a topic with the records 1 to `count`, and returns the arguments with which a consumer reads them. */
+async function numbersIn(topic: string, count: number): Promise<string[]> {
+  await kafka('topics', `--create --topic ${topic} --partitions 1 --replication-factor 1`)
+  await kafka(
+    'console-producer',
+    `--topic ${topic}`,
+    Array.from({ length: count }, (_, i) => `${i + 1}\n`).join(''),
+  )
+  return ['--bootstrap-server', bootstrap, '--topic', topic, '--from-beginning']
+}
+
+const cliMain = fileURLToPath(new URL('../../src/main.ts', import.meta.url))
+
+async function groupState(groupId: string) {
+  await using cluster = new Cluster({ bootstrapServers: bootstrap })
+  const offsets = await new Admin(cluster).listConsumerGroupOffsets(groupId)
+  const { stdout, stderr } = await kafka('consumer-groups', `--describe --group ${groupId}`)
+  return {
+    offsets: offsets.map(({ offset }) => offset),
+    isEmpty: /has no active members/.test(stdout + stderr),
+  }
+}
+
+test('a consumer whose output pipe closes leaves its group, and does not commit what the pipe has discarded', async t => {
+  const argv = await numbersIn('headed', 200_000)
+  for (const group of [[], ['--group', 'headed']]) {
+    const child = spawn(process.execPath, [
+      ...sourceFlags,
+      cliMain,
+      'kafka-console-consumer',
+      ...argv,
+      ...group,
+    ])
+    t.after(() => child.kill('SIGKILL'))
+    child.stdout.once('data', () => child.stdout.destroy())
+    const [stderr, [exitCode]] = await Promise.all([child.stderr.toArray(), once(child, 'exit')])
+    assert.deepEqual([exitCode, stderr.join('')], [0, ''])
+  }
+  assert.deepEqual(await groupState('headed'), { offsets: [0], isEmpty: true })
+})
+
+test('a consumer that fails to print a record leaves its group, and does not commit that record', async () => {
+  await numbersIn('unfit', 3)
+  const line = '--topic unfit --from-beginning --group unfit --value-deserializer LongDeserializer'
+  assert.equal((await kafka('console-consumer', line)).exitCode, 1)
+  assert.deepEqual(await groupState('unfit'), { offsets: [0], isEmpty: true })
+})
+
+test('a full disk behind standard output is reported in one line', {
+  skip: !existsSync('/dev/full'),
+}, async t => {
+  const argv = [...(await numbersIn('unwritable', 3)), '--max-messages', '3']
+  const full = openSync('/dev/full', 'w')
+  t.after(() => closeSync(full))
+  const { status, stderr } = spawnSync(
+    process.execPath,
+    [...sourceFlags, cliMain, 'kafka-console-consumer', ...argv],
+    { stdio: ['ignore', full, 'pipe'], encoding: 'utf8', timeout: 60_000 },
+  )
+  assert.equal(status, 1)
+  assert.match(stderr, /^Cannot write to standard output: ENOSPC: .*\n$/)
+})
+
+test('the help of the console producer states the number of retries that applies by default', async () => {
+  const { stdout } = await runCommand('kafka-console-producer', ['--help'])
+  assert.match(stdout, /--message-send-max-retries .*\(default: 1200\)/)
 })

@@ -13,6 +13,7 @@ import { checkTopicName, topicFilter } from '../../src/kafka-tools/topic-names.t
 import { parseOptions, UsageError } from '../../src/tool/options.ts'
 import { Output } from '../../src/tool/output.ts'
 import { ToolError } from '../../src/tool/tool.ts'
+import { printed } from '../printed.ts'
 
 const spec = {
   name: 'tool',
@@ -157,12 +158,13 @@ test('topics are described in Apache’s format', () => {
 
 test('a line is parsed into headers, key and value', () => {
   const check = (properties: Record<string, string>, line: string, expected: unknown) => {
-    const { key, value, headers } = parseLine(line, 7, lineLayout(new Map(Object.entries(properties))))
-    const text = (bytes: Buffer | null) => bytes?.toString() ?? null
-    assert.deepEqual(
-      [text(key), text(value), headers.map(([name, content]) => [name, text(content)])],
-      expected,
+    const { key, value, headers } = parseLine(
+      'orders',
+      line,
+      7,
+      lineLayout(new Map(Object.entries(properties))),
     )
+    assert.deepEqual([key, value, headers], expected)
   }
   check({}, 'a\tb', [null, 'a\tb', []])
   check({ 'parse.key': 'true' }, 'k\tv\tw', ['k', 'v\tw', []])
@@ -188,7 +190,7 @@ test('records are printed exactly as by Apache’s default formatter', () => {
     topic: 't',
     partition: 3,
     offset: 5,
-    timestamp: 'CreateTime:17',
+    timestampMs: 17,
     key: Buffer.from([0xff]),
     value: null,
     headers: [
@@ -198,7 +200,7 @@ test('records are printed exactly as by Apache’s default formatter', () => {
   }
   const check = (properties: Record<string, string>, expected: string) =>
     assert.equal(
-      new RecordPrinter(new Map(Object.entries(properties))).print(record).toString('latin1'),
+      printed(new RecordPrinter(new Map(Object.entries(properties))), record).toString('latin1'),
       expected,
     )
   check({}, 'null\n')
@@ -219,8 +221,8 @@ test('records are printed exactly as by Apache’s default formatter', () => {
     value: 'org.apache.kafka.common.serialization.LongDeserializer',
   })
   const eight = { ...record, value: Buffer.from('00000000000000ff', 'hex') }
-  assert.equal(long.print(eight).toString(), '255\n')
-  assert.throws(() => long.print({ ...eight, value: Buffer.from('x') }), ToolError)
+  assert.equal(printed(long, eight).toString(), '255\n')
+  assert.throws(() => printed(long, { ...eight, value: Buffer.from('x') }), ToolError)
   assert.throws(() => new RecordPrinter(new Map([['value.deserializer', 'com.example.Mine']])), ToolError)
 })
 

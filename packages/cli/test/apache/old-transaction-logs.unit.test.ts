@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -17,15 +17,28 @@ function logged(zxid: number, type: number, body: Uint8Array): Buffer {
   return Buffer.concat([head, entry, Buffer.from('B')])
 }
 
+const head = Buffer.alloc(16)
+head.write('ZKLG')
+head.writeInt32BE(2, 4)
+
+test('repaired and chopped copies of a log are closed to other users', {
+  skip: process.platform === 'win32',
+}, async t => {
+  const folder = await mkdtemp(join(tmpdir(), 'old-log-'))
+  t.after(() => rm(folder, { recursive: true }))
+  const file = join(folder, 'log.1')
+  await writeFile(file, Buffer.concat([head, logged(1, opCode.closeSession, Buffer.alloc(0))]))
+  await runCommand('zkTxnLogToolkit', ['-r', '-y', file])
+  await runCommand('zkTxnLogToolkit', ['-c', '-z', '1', file])
+  for (const copy of ['fixed', 'chopped1']) assert.equal((await stat(`${file}.${copy}`)).mode & 0o7, 0, copy)
+})
+
 test('logs of old servers are printed whole, although their records are shorter', async t => {
   const folder = await mkdtemp(join(tmpdir(), 'old-log-'))
   t.after(() => rm(folder, { recursive: true }))
   const file = join(folder, 'log.1')
   const acl = [{ perms: 31, id: { scheme: 'world', id: 'anyone' } }]
   const create = { path: '/a', data: Buffer.from('hello'), acl, ephemeral: false }
-  const head = Buffer.alloc(16)
-  head.write('ZKLG')
-  head.writeInt32BE(2, 4)
   const log = [
     logged(1, opCode.createSession, encode(createSessionTxn, { timeOut: 10_000 })),
     logged(2, opCode.create, encode(createTxnV0, create)),

@@ -295,8 +295,11 @@ test('commands over a subtree go on after a refusal, and name what they have lef
     assert.match((await one('getAcl', path)).out, /'ip,'127.0.0.1/)
 
   assert.deepEqual(await one('setAcl', '-R', '/shop/c', 'ip:127.0.0.1:crwa'), { code: 0, out: '', err: '' })
+  await one('create', '/shop/c/password/open')
+  await one('setAcl', '/shop/c/password', 'world:anyone:cdrwa')
   assert.match(
     (await one('deleteall', '/shop/c')).err,
-    /^Failed to delete some node.*\n {2}\/shop\/c\/password /,
+    /^Failed to delete some node.*Nothing was deleted.*\n {2}\/shop\/c\/password /s,
   )
+  assert.equal((await one('stat', '/shop/c/password/open')).code, 0)
 })

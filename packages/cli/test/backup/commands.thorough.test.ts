@@ -5,6 +5,7 @@ import { basename, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { Admin, Cluster, Producer, TransactionalProducer } from '@vivarium/kafka-client'
 import { readShareGroupState, writeShareGroupState } from '@vivarium/kafka-protocol'
+import { app, text, topic } from '@vivarium/streams'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { pack, unpack } from '../../../test-support/src/packed-folder.ts'
 import { readAll } from '../../../test-support/src/simulation/backup-stage.ts'
@@ -482,4 +483,61 @@ test('--skip-znodes restores the topics without users and application znodes', a
   assert.ok((await recordsOf(target, 'orders')).length > 0)
   assert.equal(await target.zk.exists('/app'), null)
   assert.deepEqual(await target.admin.describeUserScramCredentials(), [])
+})
+
+test('rewind prints its plan, and takes an application back to a backup', async t => {
+  await using site = await open()
+  const place = await mkdtemp(join(tmpdir(), 'vivarium-rewind-'))
+  t.after(() => rm(place, { recursive: true }))
+  await site.servers.createTopic('clicks', { partitions: 1 })
+  /** Adds a click, and returns the counts that an instance emits until it has that total. */
+  const countTo = async (total: number) => {
+    await site.servers.produce('clicks', [{ key: 'ann', value: '/' }])
+    const counts: number[] = []
+    const counter = app('counter')
+    counter
+      .stream(topic('clicks', { value: text }))
+      .groupByKey()
+      .count('counts')
+      .toStream()
+      .peek(count => counts.push(count))
+    await using _ = await counter.start({
+      bootstrapServers: site.servers.bootstrapServers,
+      state: 'memory',
+      maxCacheBytes: 0,
+    })
+    await until(
+      () => counts.includes(total),
+      () => `${counts}`,
+    )
+    return counts
+  }
+  await countTo(1)
+  ok(await site.run('backup', place))
+  await countTo(2)
+  const plan = ok(await site.run('rewind', place, 'counter --dry-run'))
+  assert.match(
+    plan,
+    /replace topic counter-counts-changelog.*process clicks-0 again: offsets 1 to 1.*keep their old results.*dry run/s,
+  )
+  assert.deepEqual(await countTo(3), [3])
+  const [result] = JSON.parse(ok(await site.run('rewind', place, 'counter --json')))
+  assert.deepEqual(result.replays, [{ topic: 'clicks', partition: 0, from: 1, to: 3 }])
+  assert.deepEqual(await countTo(4), [2, 3, 4])
+  const refused = await site.run('rewind', place, 'counter --before 1d')
+  assert.deepEqual([refused.exitCode, /has no backup from before/.test(refused.stderr)], [1, true])
+
+  const reset = [
+    '--bootstrap-server',
+    site.servers.bootstrapServers.join(),
+    '--application-id',
+    'counter',
+    '--input-topics',
+    'clicks',
+    '--dry-run',
+  ]
+  const warningsOf = async (...more: string[]) =>
+    (await runCommand('kafka-streams-application-reset', [...reset, ...more])).stderr
+  assert.match(await warningsOf('--by-duration', 'P1D'), /deletes all state.*vivarium rewind/)
+  assert.equal(await warningsOf(), '')
 })

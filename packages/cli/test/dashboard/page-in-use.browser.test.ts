@@ -169,7 +169,11 @@ test('a dead broker is one entry among the alerts, with what follows from it ben
       await keepPicture(page, `one-cause-${width}`)
       await entry.getByRole('button', { name: 'Silence …' }).press('Enter')
       const what = page.getByRole('dialog').getByLabel('What')
-      assert.equal(await what.locator('option:checked').textContent(), 'This alert and what follows from it')
+      assert.equal(
+        await what.locator('option:checked').textContent(),
+        'This alert and what follows from it, except outages',
+      )
+      await shows(page.getByRole('dialog'), 'This silence does not cover UnderMinIsr,')
       await page.close()
     })
   for (const key of ['u', 'm']) await producer.send([{ topic: 'alerts', key, value: null }])
@@ -404,7 +408,7 @@ test('offsets are not reset to a time before one is chosen', { skip }, async () 
   await shows(dialog, 'Choose a time.')
   assert.ok(await move.isDisabled())
   await keepPicture(page, 'move-1280')
-  await dialog.getByLabel('Time', { exact: true }).fill('2200-01-01T00:00')
+  await dialog.getByLabel('Time, in ').fill('2200-01-01T00:00')
   await shows(dialog, 'will be skipped')
   await page.close()
 })

@@ -34,11 +34,12 @@ before(async () => {
   if (skip) return
   folder = await mkdtemp(join(tmpdir(), 'people-'))
   const peopleFile = join(folder, 'people.json')
-  for (const [name, role] of [
+  for (const [name, role, ...limits] of [
     ['anna', 'administer'],
     ['carl', 'read'],
+    ['vera', 'administer', '--topics', 'orders'],
   ] as const) {
-    const words = ['add', name, '--role', role, '--file', peopleFile]
+    const words = ['add', name, '--role', role, ...limits, '--file', peopleFile]
     const { exitCode, stderr } = await runCommand('people', words, 'correct horse\n')
     assert.equal(exitCode, 0, stderr)
   }
@@ -104,6 +105,15 @@ test('somebody who may only read is offered no changes, and learns why', { skip 
   assert.deepEqual(await barriers(page), [])
   await page.getByRole('button', { name: 'Log out' }).press('Enter')
   await shows(page, 'Log in to see the cluster.')
+  await page.context().close()
+})
+
+test('an administrator of some topics is offered neither znodes nor the audit log', { skip }, async () => {
+  const page = await openAs('vera', '/zookeeper/tree', 1280)
+  await shows(page, 'They must not be restricted to some topics or groups.')
+  await page.goto(`${origin}/access`)
+  await shows(page, 'the brokers have no authorizer')
+  assert.equal(await page.getByRole('link', { name: 'Audit log' }).count(), 0)
   await page.context().close()
 })
 

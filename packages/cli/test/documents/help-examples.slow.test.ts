@@ -18,7 +18,7 @@ import { commands } from '../../src/commands/index.ts'
 import { ownProcesses, readProc } from '../../src/process-list.ts'
 import { webhookReceiver } from '../listeners.ts'
 import { runCommand } from '../run-command.ts'
-import { RunningCluster } from '../running-cluster.ts'
+import { commandFolder, RunningCluster } from '../running-cluster.ts'
 
 const root = fileURLToPath(new URL('../../../..', import.meta.url))
 /** This timeout serves only to end a test that hangs. */
@@ -26,7 +26,7 @@ const timeoutMs = 180_000
 
 /** Examples that run until they are interrupted, and the output that shows that they work. */
 const endless: [example: RegExp, output: RegExp][] = [
-  [/^npm start|&& npm start/, /Ready after/],
+  [/(^|&& )vivarium up\b/, /Ready after/],
   [/^vivarium watch(?!.*--write-config)/, /The dashboard is at/],
   [/^vivarium registry/, /is listening at/],
   [/^vivarium agent --(zookeeper|broker)-log/, /Serving the log/],
@@ -46,6 +46,7 @@ const endless: [example: RegExp, output: RegExp][] = [
  */
 const refused: [example: RegExp, output: RegExp][] = [
   [/^vivarium restore \/\S+ --dry-run/, /^Nothing was restored/m],
+  [/^vivarium rewind/, /has no backup from before/],
   [/^vivarium mirror --source/, /are the same cluster/],
   [/^vivarium mirror promote/, /This cluster has no mirror/],
   [/^vivarium restore orders/, /remote storage/i],
@@ -136,6 +137,9 @@ async function fillCluster(): Promise<void> {
     stop.abort()
     return producing
   })
+  await new Admin(kafka).createTopics([{ name: 'failed-orders', partitions: 1 }])
+  const headers = { '__streams.errors.topic': 'orders', '__streams.errors.partition': '0' }
+  await producer.send(['first', 'second'].map(value => ({ topic: 'failed-orders', value, headers })))
   await new Admin(kafka).alterConsumerGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1 }])
   await using zk = await ZooKeeper.connect(cluster.zookeeperConnect)
   await zk.createRecursive('/app/config', 'blue')
@@ -214,7 +218,7 @@ const preparations: [example: RegExp, command: string][] = [
 /** Replaces the addresses, paths and names in an example with values that work in this test. */
 async function localized(example: string): Promise<string> {
   // Ports are leased until this process exits, so only examples that listen get any.
-  const listens = /npm start|^vivarium (watch|registry|agent)/.test(example)
+  const listens = /vivarium up\b|^vivarium (watch|registry|agent)/.test(example)
   const base = listens ? await freeBasePort() : 0
   const data = `--data '${cluster.folder}'`
   const ownPorts = `--zookeeper-port ${base} --kafka-port ${base + 10} --dashboard-port ${base + 20}`
@@ -233,7 +237,7 @@ async function localized(example: string): Promise<string> {
       /^vivarium (status|kill|restart|down|alerts|rules|logs|maintenance|users)\b(?!.*--(data|monitor|cluster))/,
       `$& ${data}`,
     ],
-    [/npm start( --)?(.*)/, `vivarium up$2 --data ${at(`up-${base}`)} ${ownPorts} --ready-timeout 3min`],
+    [/vivarium up\b.*/, `$& --data ${at(`up-${base}`)} ${ownPorts} --ready-timeout 3min`],
     [/^vivarium watch(?! watch.json)/, `$& --data ${at(`watch-${base}`)} --port ${base}`],
     [/^vivarium registry(?=.* --(bootstrap-server))/, `$& --port ${base}`],
     [/^vivarium agent(?!.*--listen)/, `$& --listen 127.0.0.1:${base}`],
@@ -267,7 +271,7 @@ async function localized(example: string): Promise<string> {
 async function shell(line: string, isWorking?: RegExp): Promise<{ code: number | null; output: string }> {
   const env = {
     ...process.env,
-    PATH: `${join(root, 'bin')}${delimiter}${process.env.PATH}`,
+    PATH: `${commandFolder}${delimiter}${process.env.PATH}`,
     HOME: folder,
     VIVARIUM_CLUSTERS: at('clusters.json'),
     VIVARIUM_MONITOR_SECRET: 'the secret of this test',

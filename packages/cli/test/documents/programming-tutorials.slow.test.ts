@@ -46,7 +46,7 @@ test('in the coordination tutorial, settings change atomically, and the election
 })
 
 test('in the streams tutorial, the members of a group share the partitions, and the counts survive a restart', async t => {
-  const reader = new TutorialReader(t, cluster, 'streams.md', webhookPort)
+  const reader = new TutorialReader(t, cluster, 'count-in-windows.md', webhookPort)
   await reader.sees(await reader.run())
   await reader.sees(await reader.run())
 
@@ -73,7 +73,7 @@ test('in the streams tutorial, the members of a group share the partitions, and 
   reader.assertFinished()
 })
 
-test('in the monitoring tutorial, a log line reaches Kafka, triggers a webhook and opens an incident', async t => {
+test('in the monitoring tutorial, a log line reaches Kafka, triggers a webhook and opens an incident, and so does a program', async t => {
   const reader = new TutorialReader(t, cluster, 'monitoring.md', webhookPort)
   const webhook = reader.start()
   await reader.sees(webhook)
@@ -96,5 +96,16 @@ test('in the monitoring tutorial, a log line reaches Kafka, triggers a webhook a
     const incident = await fetch(link.replace('/incidents/', '/api/incidents/'))
     return (await incident.text()).includes('Find out which service has stopped')
   })
+
+  const analysis = reader.start()
+  await reader.run()
+  await reader.sees(webhook)
+  const [, link] = /ManyErrors is firing.*\n(http\S+)\n/.exec(webhook.output)!
+  await cluster.until('the alert of the program has an incident', async () => {
+    const incident = await fetch(link!.replace('/incidents/', '/api/incidents/'))
+    return (await incident.text()).includes('errors and warnings in one minute')
+  })
+  await analysis.interrupt()
+  assert.equal(await analysis.exitCode, 0, analysis.output)
   reader.assertFinished()
 })

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
-import { existsSync, writeFileSync } from 'node:fs'
+import { existsSync, statSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { encodeStored, offsetCommitKey, offsetCommitValue } from '@vivarium/kafka-protocol'
 import { commitPrinter } from '../../src/commands/apache/kafka-console-consumer/commit-printer.ts'
 import { deserializerNamed } from '../../src/commands/apache/kafka-console-consumer/record-printer.ts'
+import { printed } from '../printed.ts'
 import { runCommand } from '../run-command.ts'
 import { workplace } from '../workplace.ts'
 
@@ -18,8 +19,7 @@ test('floating-point numbers are printed as in Java', () => {
 test('the formatter of offsets prints commits and their deletions, and skips groups', () => {
   const key = encodeStored(offsetCommitKey, 1, { group: 'g', topic: 't', partition: 2 })
   const value = encodeStored(offsetCommitValue, 3, { offset: 7, metadata: '', commitTimestamp: 9 })
-  const place = { topic: 't', partition: 0, offset: 0, timestamp: '', headers: [] }
-  const print = (key: Buffer, value: Buffer | null) => String(commitPrinter.print({ ...place, key, value }))
+  const print = (key: Buffer, value: Buffer | null) => String(printed(commitPrinter, { key, value }))
   assert.equal(
     print(key, value),
     '[g,t,2]::OffsetAndMetadata(offset=7, leaderEpoch=Optional.empty, metadata=, commitTimestamp=9, expireTimestamp=None)\n',
@@ -35,6 +35,8 @@ test('zkServer-initialize creates the directories and myid, and deletes data onl
   const initialize = (...words: string[]) =>
     runCommand('zkServer-initialize', [`--configfile=${at('zoo.cfg')}`, ...words])
   assert.equal((await initialize('--myid=3')).stdout, 'Using myid of 3\n')
+  if (process.platform !== 'win32')
+    assert.equal(statSync(at('log/version-2')).mode & 0o7, 0, 'closed to others')
   writeFileSync(at('log/version-2/log.1'), '')
   assert.match((await initialize('--myid=4')).stderr, /data directory already exists/)
   await initialize('--force', '--dry-run')

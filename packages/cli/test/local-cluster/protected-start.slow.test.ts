@@ -1,6 +1,7 @@
 // `npm start -- --secure`: access for the owner, and none for other users of the machine.
 
 import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
 import { X509Certificate } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { request } from 'node:https'
@@ -8,9 +9,12 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { promisify } from 'node:util'
 import type { MetricsRecord } from '@vivarium/monitor'
+import { assertClosed, portsProgram } from '../../../test-support/src/open-ports.ts'
 import { protectionIn } from '../../src/commands/up/protection.ts'
 import { localRegistryUrl } from '../../src/kafka-tools/find-registry.ts'
+import { readClusterFile } from '../../src/local-cluster/cluster-file.ts'
 import { clientFilesIn, protectionFile, protectionFolder } from '../../src/local-cluster/protection-files.ts'
 import { runCommand } from '../run-command.ts'
 import { failingStart, RunningCluster, runTool } from '../running-cluster.ts'
@@ -84,6 +88,30 @@ test('no port can be read or written without the login', async () => {
   const topics = await runCommand('kafka-topics', ['--list', '--bootstrap-server', `127.0.0.1:${kafkaPort}`])
   assert.equal(topics.exitCode, 1)
   assert.match(topics.stdout, /expects TLS\. Fix: give the tool a file/)
+})
+
+test('every open port is known, and gives nothing to a client without credentials', {
+  skip: process.platform !== 'linux',
+}, async () => {
+  const { zookeeperPort, kafkaPort, dashboardPort } = cluster
+  const { supervisorPid, processes } = readClusterFile(cluster.folder)!
+  const program = portsProgram({
+    host: '127.0.0.1',
+    pids: [supervisorPid, ...processes.map(({ pid }) => pid!)],
+  })
+  const { stdout } = await promisify(execFile)(process.execPath, ['--eval', program])
+  const settingsOf = (name: string) => readFileSync(join(cluster.folder, 'config', name), 'utf8')
+  const members = [...settingsOf('server-1.cfg').matchAll(/^server\.\d+=[^:]+:(\d+):(\d+)/gm)]
+  const firstPorts = [zookeeperPort + 100, zookeeperPort + 1000, kafkaPort, kafkaPort + 1000]
+  const leader = members[Number((await cluster.leader()).at(-1)) - 1]!
+  assertClosed(stdout, [
+    ...firstPorts.flatMap(port => [port, port + 1, port + 2]),
+    ...members.map(([, , election]) => Number(election)),
+    Number(leader[1]),
+    JSON.parse(settingsOf('monitor.json')).http.port,
+    dashboardPort,
+    Number(new URL((await localRegistryUrl(cluster.bootstrapServers, cluster.folder))!).port),
+  ])
 })
 
 test('the page and its API open with the token that the start prints', async () => {
@@ -181,7 +209,7 @@ test('a protected cluster is not opened by mistake, but on request with all its 
   const created = await runCommand('kafka-topics', [...servers, '--create', '--topic', 'open'])
   assert.equal(created.exitCode, 0, created.stdout)
   const { stdout } = await runCommand('kafka-topics', [...servers, '--list'])
-  assert.match(stdout, /^open\nzookeeper-logs\n/m)
+  assert.match(stdout, /^open\nzookeeper-clients\nzookeeper-logs\n/m)
 })
 
 test('another host gets a new certificate from the same authority, and the passwords stay', async () => {

@@ -108,7 +108,7 @@ test('a user with access to only some topics sees these topics, and is told whic
     file,
     `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=${login} username="team" password="secret";`,
   )
-  const { origin, output } = await startWatching(parts, [
+  const { origin, headers, live, output } = await startWatching(parts, [
     '--bootstrap-server',
     `127.0.0.1:${port}`,
     '--command-config',
@@ -116,7 +116,27 @@ test('a user with access to only some topics sees these topics, and is told whic
     ...own,
   ])
   assert.match(output(), /with 1 topic.*--operation Describe --operation DescribeConfigs --cluster/s)
-  assert.equal((await fetch(`${origin}/api/topics/mine`)).status, 200)
+  assert.equal((await fetch(`${origin}/api/topics/mine`, { headers })).status, 200)
+  assert.equal((await fetch(`${origin}/api/topics/mine`)).status, 401, 'other local users lack the token')
+
+  const data = own[own.indexOf('--data') + 1]!
+  const { store, forMonitor } = JSON.parse(readFileSync(join(data, 'watch.json'), 'utf8'))
+  const { port: monitorPort, token } = forMonitor.http
+  const statusOf = async (path: string, init = {}) =>
+    (await fetch(`http://127.0.0.1:${monitorPort}${path}`, init)).status
+  await until(async () => (await statusOf('/ready')) === 200, 'the monitor’s health needs no token')
+  assert.equal(await statusOf('/status'), 403)
+  assert.equal(await statusOf('/status', { headers: { authorization: 'Bearer wrong' } }), 403)
+  assert.equal(await statusOf('/journal', { method: 'POST' }), 403)
+  assert.equal(await statusOf('/status', { headers: { authorization: `Bearer ${token}` } }), 200)
+  await until(async () => (await live()).trouble === null, 'the dashboard reads the store')
+  assert.equal((await runCommand('alerts', ['--data', data])).stderr, '')
+  const { bootstrapServers } = store
+  await using stranger = new Cluster({ bootstrapServers, retryForMs: 0 })
+  await assert.rejects(new Admin(stranger).listTopics(), /SASL/i)
+  await using owner = new Cluster({ bootstrapServers, ...store.client })
+  assert.ok((await new Admin(owner).listTopics()).includes('alerts'))
+  if (process.platform !== 'win32') assert.equal(statSync(data).mode & 0o7, 0, 'the data is closed to others')
 })
 
 test('watch authenticates with OAuth, and the canary measures the broker’s latency', async () => {
@@ -143,7 +163,7 @@ test('watch authenticates with OAuth, and the canary measures the broker’s lat
     return startWatching(parts, args)
   }
   await assert.rejects(logInWith('wrong'), /Cannot reach Kafka .*OAuth token/)
-  const { origin, live } = await logInWith('its secret')
+  const { origin, headers, live } = await logInWith('its secret')
   await until(async () => (await live()).brokers.brokers[0].canaryMs > 0)
-  assert.match(await (await fetch(`${origin}/api/topics`)).text(), /vivarium-canary/)
+  assert.match(await (await fetch(`${origin}/api/topics`, { headers })).text(), /vivarium-canary/)
 })

@@ -342,17 +342,44 @@ test('a restarted dashboard removes the lists of an earlier throttle, but not th
 })
 
 /** Runs Apache's tool with a plan for one partition, or for the only partition of a topic. */
-async function reassign(
+function reassign(
   which: string | { topic: string; partition: number },
   replicas: number[],
   ...args: string[]
 ) {
+  const partition = typeof which === 'string' ? { topic: which, partition: 0 } : which
+  return runPlan([{ ...partition, replicas }], ...args)
+}
+
+async function runPlan(
+  partitions: { topic: string; partition: number; replicas: number[] }[],
+  ...args: string[]
+) {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'vivarium-plan-'))
   const file = join(directory.path, 'plan.json')
-  const partition = typeof which === 'string' ? { topic: which, partition: 0 } : which
-  await writeFile(file, JSON.stringify({ version: 1, partitions: [{ ...partition, replicas }] }))
+  await writeFile(file, JSON.stringify({ version: 1, partitions }))
   return await type('kafka-reassign-partitions', `--reassignment-json-file ${file} ${args.join(' ')}`)
 }
+
+test('--verify removes the throttles of a plan only when all its parts have ended', async () => {
+  const topic = `topic-${++topicCount}`
+  await admin.createTopics([{ name: topic, replicas: [[1], [1]] }])
+  await using producer = new Producer(cluster)
+  for (let count = 0; count < 6; count++)
+    await producer.send([{ topic, partition: 0, value: randomBytes(900_000) }])
+  const plan = [0, 1].map(partition => ({ topic, partition, replicas: [1, 2] }))
+  const moving = async () => (await admin.listPartitionReassignments()).length
+  await runPlan(plan, '--execute', '--throttle', '1000')
+  await until(async () => (await moving()) === 1)
+  const { stdout } = await runPlan(plan, '--verify')
+  assert.match(stdout, /-0 is still in progress\.\n.*-1 is completed\.\n$/)
+  assert.ok((await stateOf(topic)).throttles.includes('1000'))
+
+  await runPlan(plan, '--execute', '--additional', '--throttle', '1000000000')
+  await until(async () => (await moving()) === 0)
+  await runPlan(plan, '--verify')
+  await until(async () => (await stateOf(topic)).throttles.length === 0)
+})
 
 test('a reassignment that cannot start leaves the throttles as they were', async t => {
   const topic = await newTopic([1], { [listKey]: '0:1' })

@@ -45,6 +45,24 @@ test('doctor distinguishes offline, blocked, late and fragile partitions', () =>
   ])
 })
 
+test('doctor says that all partitions have a leader only if none is offline', () => {
+  const praiseWith = (leader: number | null) => {
+    const partitions = [1, leader].map((leader, index) => ({
+      name: `t-${index}`,
+      leader,
+      replicas: [1],
+      isr: [1],
+      minIsr: 1,
+    }))
+    const brokers = [{ id: 1, address: 'a:9092', error: null, clusterId: 'c' }]
+    return examineBrokers({ clusterId: 'c', controller: 1, brokers, partitions, moving: new Set() })
+      .filter(({ severity, subject }) => severity === 'ok' && subject === 'partitions')
+      .map(({ text }) => text)
+  }
+  assert.deepEqual(praiseWith(1), ['all 2 have a leader and their replicas in sync'])
+  assert.deepEqual(praiseWith(null), [])
+})
+
 test('doctor advises starting the last in-sync replica, or mounting its volume if its broker is up', () => {
   const fixWith = (isr: number[]) => {
     const partitions = [{ name: 't-0', leader: null, replicas: [1, 2], isr, minIsr: 1 }]
@@ -159,6 +177,26 @@ test('doctor compares the clocks of brokers with ZooKeeper’s', () => {
   assert.match(found!, /clock of broker 2: was 61 s ahead of ZooKeeper's/)
 })
 
+test('top does not show a lag of 0 for a partition that is offline or has no committed offset', () => {
+  const partition = { topic: 't', leader: 1, replicas: 1, inSync: 1, start: 0 }
+  const lineOf = (...ends: (number | null)[]) => {
+    const sample: Sample = {
+      ...{ atMs: 0, clusterId: 'c', controller: 1, brokers: [] },
+      partitions: ends.map((end, number) => ({ ...partition, partition: number, end })),
+      groups: [{ id: 'shop', committed: [{ topic: 't', partition: 0, offset: 5 }] }],
+    }
+    const lines = screen(activityBetween(sample, sample), '', { columns: 80, rows: 24 })
+    return lines
+      .find(line => line.includes('shop'))!
+      .split(/ +/)
+      .at(-2)
+  }
+  assert.deepEqual(
+    [lineOf(null), lineOf(5, 900), lineOf(25, 900), lineOf(5, 0)],
+    ['unknown', 'unknown', '>=20', '0'],
+  )
+})
+
 test('top sorts topics by rate and groups by lag, and fits into any terminal', () => {
   const sample = (atMs: number, ends: Record<string, number>, read: number): Sample => ({
     atMs,
@@ -171,6 +209,7 @@ test('top sorts topics by rate and groups by lag, and fits into any terminal', (
       leader: 1,
       replicas: 1,
       inSync: 1,
+      start: 0,
       end,
     })),
     groups: [

@@ -32,3 +32,13 @@ test('a caller that waits for a line is told when the lines end', async () => {
 test('only ASCII spaces end a word of a command', () => {
   assert.deepEqual(splitLine('create /a\t"b c" d\u2028e\u00A0f'), ['create', '/a', 'b c', 'd\u2028e\u00A0f'])
 })
+
+test('a failure to read is an error, which follows the complete lines and drops a partial one', async () => {
+  const input = new PassThrough()
+  const lines = new Lines(input)[Symbol.asyncIterator]()
+  input.write('one\ntwo\nthr')
+  assert.equal((await lines.next()).value, 'one')
+  input.destroy(new Error('EIO'))
+  assert.equal((await lines.next()).value, 'two')
+  await assert.rejects(lines.next(), { name: 'ToolError', message: 'Standard input cannot be read: EIO' })
+})

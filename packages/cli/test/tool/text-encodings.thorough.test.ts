@@ -54,6 +54,20 @@ test('a pipe is written up to the line in an unknown encoding', async () => {
   assert.match(stderr, /Line 2 .*Records written so far: 1/s)
 })
 
+test('a line that is too large fails alone, and the error counts the records that were written', async () => {
+  await servers.createTopic('large')
+  const lines = Array.from({ length: 20_000 }, (_, index) =>
+    index === 15_000 ? 'x'.repeat(2_000_000) : `${index}`,
+  )
+  const argv = ['large', '--bootstrap-server', servers.bootstrapServers.join()]
+  const { exitCode, stderr } = await run('produce', argv, Buffer.from(lines.join('\n')), 'file')
+  assert.equal(exitCode, 1)
+  assert.match(stderr, /\(line 15001\).*MESSAGE_TOO_LARGE.*Records written so far: 19999\./s)
+  await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
+  const values = (await readAll(cluster, 'large')).map(({ value }) => String(value))
+  assert.deepEqual(values, lines.toSpliced(15_000, 1))
+})
+
 test('--encoding converts the input, and Apache’s name refuses nothing', async () => {
   assert.deepEqual((await produce('stated', 'file', ['--encoding', 'gbk'])).values, ['city', '北京'])
   assert.equal((await produce('apache', 'file', [], false)).exitCode, 0)

@@ -87,3 +87,21 @@ test('vivarium users and the role admin write the same file as their older names
   assert.deepEqual(await written('users', 'admin'), expected)
   assert.deepEqual(await written('people', 'administer'), expected)
 })
+
+test('adding a user again keeps the role and the limits that are not given', async () => {
+  await using folder = await temporaryFolder()
+  const file = join(folder.path, 'people.json')
+  const add = async (...words: string[]) => {
+    const { stdout } = await runCommand('users', ['add', 'vera', '--no-password', '--file', file, ...words])
+    return { stdout, vera: JSON.parse(await readFile(file, 'utf8')).people.vera }
+  }
+  await add('--role', 'write', '--topics', 'orders', '--groups', 'billing')
+  const { stdout, vera } = await add()
+  assert.deepEqual(vera, { role: 'write', topics: ['orders'], groups: ['billing'] })
+  assert.match(stdout, /the role write for the topics orders and the groups billing/)
+  assert.deepEqual((await add('--role', 'read', '--topics', 'a,b')).vera, {
+    ...vera,
+    role: 'read',
+    topics: ['a', 'b'],
+  })
+})

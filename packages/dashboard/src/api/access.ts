@@ -49,6 +49,18 @@ const acl = z.strictObject({
 })
 export const aclList = z.strictObject({ acls: z.array(acl).min(1).max(100) })
 
+/** Says why no client could ever match an ACL. Such an ACL may be deleted, but not created. */
+function problemOf({ resourceType, resourceName, principal }: z.output<typeof acl>): string | null {
+  if (/:\s|^\s|\s$/.test(principal)) return `the principal "${principal}" has stray white space`
+  if (resourceName !== resourceName.trim()) return `the name "${resourceName}" has stray white space`
+  if (resourceType !== 'TOPIC' || /^(\*|[\w.-]{1,249})$/.test(resourceName)) return null
+  return `no topic can be named "${resourceName}". Give each topic or prefix an ACL of its own`
+}
+export const newAcls = aclList.superRefine(({ acls }, context) => {
+  for (const message of acls.map(problemOf))
+    if (message !== null) context.addIssue({ code: 'custom', message })
+})
+
 export const newPassword = z.strictObject({
   password: z.string().min(8, 'needs at least 8 characters').max(500),
 })

@@ -10,3 +10,6 @@ export const newSilence = z.strictObject({
     .max(60 * 24 * 30),
   note: z.string().max(500).default(''),
 })
+
+/** `withAlike=true` also acknowledges the other firing alerts of the same rule. */
+export const acknowledgement = z.object({ withAlike: z.enum(['true', 'false']).optional() })

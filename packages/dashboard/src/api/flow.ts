@@ -60,6 +60,8 @@ export interface FlowNode {
   /** Only for groups and applications: the status and total lag, as shown in the list of consumer groups. */
   status?: GroupStatus | undefined
   lag?: number | undefined
+  /** Set if the true lag may be higher. */
+  isPartial?: true | undefined
   /** Applications: whether it is one of `@vivarium/streams` that is running. */
   hasTopology?: boolean | undefined
 }
@@ -75,8 +77,10 @@ export interface FlowEdge {
   recordsPerSecond: number | null
   /** Writes: time since the last one. */
   idleMs?: number | undefined
-  /** Reads: null while a leader does not answer. */
+  /** Reads: null if it is unknown. */
   lag?: number | null | undefined
+  /** Reads: set if the true lag may be higher. */
+  isPartial?: true | undefined
 }
 
 export interface FlowMap {

@@ -10,12 +10,14 @@ export const groupStatuses = [
   'empty',
   'catching-up',
   'new',
+  'unknown-position',
   'unknown',
   'keeping-up',
 ] as const
 export type GroupStatus = (typeof groupStatuses)[number]
 
-interface Sample extends Pick<GroupRecord, 'verdict' | 'members' | 'lag' | 'belowStart' | 'beyondEnd'> {
+interface Sample
+  extends Pick<GroupRecord, 'verdict' | 'members' | 'lag' | 'belowStart' | 'beyondEnd' | 'unknown'> {
   stalledMs?: number | undefined
   trend?: GroupRecord['trend']
 }
@@ -39,7 +41,8 @@ export function statusOf(sample: Sample | null | undefined): GroupStatus {
   // rather than falling behind, unless it is consuming records.
   if (trend?.direction === 'growing')
     return members === 0 && trend.readPerSecond === 0 ? 'empty' : 'falling-behind'
-  return trend?.direction === 'shrinking' ? 'catching-up' : verdict
+  if (trend?.direction === 'shrinking') return 'catching-up'
+  return verdict === 'keeping-up' && sample.unknown ? 'unknown-position' : verdict
 }
 
 /**

@@ -14,6 +14,12 @@ export interface GroupPartition {
   partition: number
   /** The committed offset; null if it never committed. */
   committed: number | null
+  /** The offset from which the lag is counted; null if there is none. */
+  position: number | null
+  /** null if the group's position is unknown, or the partition is unavailable. */
+  lag: number | null
+  /** Records that the group may or may not have read; null while the partition is unavailable. */
+  unknown: number | null
   /** The log end offset; null while its leader does not answer. */
   end: number | null
   /**
@@ -30,7 +36,7 @@ export interface GroupPartition {
 
 /** A share group's delivery attempt limit, and the dead letter topic for records that reach the limit. */
 export interface GivenUpJobs {
-  /** The maximum number of delivery attempts per record; null if the brokers do not report it. */
+  /** The maximum number of delivery attempts per record; null if there is no limit, or the brokers do not report it. */
   mostAttempts: number | null
   /** The dead-letter topic; null if the queue has none. */
   topic: string | null
@@ -40,7 +46,12 @@ export interface GivenUpJobs {
 
 /** The monitor's latest sample of a group. */
 export interface GroupLook
-  extends Pick<GroupRecord, 'verdict' | 'lag' | 'members' | 'lost' | 'belowStart' | 'beyondEnd' | 'expiry'> {
+  extends Pick<
+    GroupRecord,
+    'verdict' | 'lag' | 'members' | 'lost' | 'belowStart' | 'beyondEnd' | 'expiry' | 'unknown'
+  > {
+  /** The time of the sample. */
+  ts?: number
   /**
    * A share group's delivered but unacknowledged records, by delivery count; null if they are not known, or
    * if this is not a share group.
@@ -87,8 +98,10 @@ export interface GroupPage {
 
 /** A group that reads a topic. */
 export interface Reader extends Pick<GroupDetails, 'id' | 'look'> {
-  /** Its lag in this topic; null while a leader does not answer. */
+  /** Its lag in this topic; null if that is unknown. */
   lag: number | null
+  /** Set if the true lag may be higher. */
+  isPartial?: true
 }
 
 export const lagQuery = z.object({
@@ -105,6 +118,8 @@ export interface OffsetMove {
   partition: number
   from: number | null
   to: number
+  /** The log start offset, if the group has no committed offset. */
+  start?: number
 }
 
 export const offsetReset = z

@@ -14,8 +14,10 @@ export interface PastGroup {
   stepMs: number
   points: {
     ts: number
-    /** The number of records that the group had not consumed yet. */
-    lag: number
+    /** The number of records that the group had not consumed yet; null after a time without samples. */
+    lag: number | null
+    /** Further records that it may not have consumed, because it had never committed their partitions. */
+    unknownLag: number
     /** Mean rates since the previous point; null if they are not known. */
     writtenPerSecond: number | null
     readPerSecond: number | null

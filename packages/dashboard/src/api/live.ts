@@ -141,7 +141,10 @@ export interface Brief extends Omit<Live, 'groups'> {
    * `stuck`.
    */
   consumers: Partial<
-    Record<GroupVerdict | 'stalled' | 'lost-records' | 'beyond-end', BrokersRecord['offline']>
+    Record<
+      GroupVerdict | 'stalled' | 'lost-records' | 'beyond-end' | 'unknown-position',
+      BrokersRecord['offline']
+    >
   >
   /**
    * The number of alerts that were omitted because there are many similar alerts. The key is a state and a

@@ -55,5 +55,11 @@ export const logQuery = z.object(fields).refine(isRange, badRange)
 export type LogQuery = z.output<typeof logQuery>
 
 /** `template` selects one kind. */
-export const entryQuery = z.object({ ...fields, template: z.string().default('') }).refine(isRange, badRange)
+export const entryQuery = z
+  .object({
+    ...fields,
+    count: z.coerce.number<string>().int().min(1).max(50_000).optional(),
+    template: z.string().default(''),
+  })
+  .refine(isRange, badRange)
 export type EntryQuery = z.output<typeof entryQuery>

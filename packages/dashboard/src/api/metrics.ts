@@ -27,10 +27,12 @@ export interface BusyTopic {
 }
 
 /**
- * Cluster-wide time series. `lag` is the total lag of all groups; `offline` and `underReplicated` are
+ * Cluster-wide time series. `lag` is the total lag of all groups, and `unknownLag` counts the further records
+ * that they may not have consumed. `offline` and `underReplicated` are
  * partition counts.
  */
-export interface ClusterSeries extends Series<'recordsIn' | 'lag' | 'offline' | 'underReplicated'> {
+export interface ClusterSeries
+  extends Series<'recordsIn' | 'lag' | 'unknownLag' | 'offline' | 'underReplicated'> {
   /**
    * The fraction of canary checks that succeeded, from 0 to 1: over the whole range, and at each point in
    * `times`. Absent if no canary runs.

@@ -28,6 +28,16 @@ export interface MovePlan {
   /** Whether further reassignments would help once this plan has finished. */
   hasMore: boolean
   brokers: { id: number; before: BrokerLoad; after: BrokerLoad }[]
+  /** Only for the goal `empty`. */
+  drain?: DrainState
+}
+
+export interface DrainState {
+  /** Whether the controller places no new replicas on the broker. */
+  isDrained: boolean
+  /** Why the controller cannot drain the broker; null if it can. */
+  obstacle: string | null
+  warnings: string[]
 }
 
 /** A reassignment in progress. */
@@ -104,3 +114,6 @@ export const newMoves = z.strictObject({
 export type NewMoves = z.output<typeof newMoves>
 
 export const moveLimit = z.strictObject({ limit })
+
+export const drainedBroker = z.strictObject({ broker: z.int().min(0) })
+export const newDrain = drainedBroker.extend({ limit: limit.default(null) })

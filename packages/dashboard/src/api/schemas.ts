@@ -15,8 +15,9 @@ export interface SubjectDetails {
   subject: string
   /** Rule for new versions, such as `BACKWARD`. */
   level: string
-  /** The newest first. */
+  /** The newest 50, the newest first. `total` counts all. */
   versions: SchemaVersion[]
+  total: number
 }
 
 /** An existing version that is incompatible with a new schema. */

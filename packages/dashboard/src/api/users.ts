@@ -33,6 +33,8 @@ export interface AuditEntry {
   result: 'done' | 'refused' | 'failed'
   /** Why it was refused or failed. */
   reason?: string | undefined
+  /** Set while Kafka has not stored the entry, so that a restart of the dashboard would take it off the page. */
+  isUnstored?: true
 }
 
 export function includesRole(role: Role, needed: Role): boolean {
@@ -45,6 +47,11 @@ export function includesRole(role: Role, needed: Role): boolean {
  */
 export function isRestricted({ topics, groups }: Scope): boolean {
   return topics !== undefined || groups !== undefined
+}
+
+/** Whether a user sees znodes and the audit log, which name all topics and groups. */
+export function mayAdministerAll(user: Scope & { role: Role }): boolean {
+  return includesRole(user.role, 'administer') && !isRestricted(user)
 }
 
 /** Whether an alert with these labels is about nothing but the user's own topics and groups. */

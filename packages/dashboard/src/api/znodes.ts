@@ -36,7 +36,9 @@ export interface ZnodeView {
   stat: ZnodeStat
   /** null if the session may not read it. */
   acl: ZnodeAcl[] | null
-  /** The first 1000 children in alphabetical order. */
+  /** The number of children that match the filter. */
+  found: number
+  /** The first 1000 of them, in alphabetical order. */
   children: ZnodeChild[]
 }
 
@@ -58,6 +60,10 @@ export interface ZnodeCopy {
   path: string
   text?: string | undefined
   base64?: string | undefined
+  /** Missing in exports before 0.7. */
+  acl?: ZnodeAcl[] | undefined
+  /** The number of its next sequential child; missing if it has never had a child. */
+  sequence?: number | undefined
 }
 
 export interface ImportResult {
@@ -65,6 +71,33 @@ export interface ImportResult {
   replaced: number
   /** Number of existing znodes that were left as they are. */
   kept: number
+  /** Number of new znodes that everybody may read and change, because their copies have no ACL. */
+  withoutAcl: number
+}
+
+/** `hidden`: the dashboard's ZooKeeper user may not read this version. null: the znode does not exist. */
+export type ZnodeVersion = { data: Content; acl: ZnodeAcl[] } | 'hidden' | null
+
+export interface ZnodeDifference {
+  path: string
+  before: ZnodeVersion
+  after: ZnodeVersion
+}
+
+export interface ZnodePast {
+  /** The time from which the transaction logs are complete. */
+  fromMs: number
+  /** Both lists have the newest first. */
+  changes: (ZnodeDifference & { ts: number; zxid: string; session: string; isEphemeral: boolean })[]
+  deletedChildren: { path: string; ts: number }[]
+  notices: string[]
+}
+
+export interface RestoreResult {
+  /** The number of znodes that are created, changed or deleted. `changes` has the first 100. */
+  total: number
+  changes: ZnodeDifference[]
+  notices: string[]
 }
 
 const path = z
@@ -72,6 +105,19 @@ const path = z
   .max(4096)
   .regex(/^\/(?:[^/]+(?:\/[^/]+)*)?$/, 'begins with / and does not end with it')
 export const znodePlace = z.object({ path })
+export const znodeQuery = z.object({ path, filter: z.string().max(200).optional() })
+export const znodeExport = z.object({ path, isPreview: z.enum(['true', 'false']).optional() })
+const zxid = z.string().regex(/^0x[\da-f]{1,16}$/, 'is written like 0x1a')
+export const znodeRestore = z.strictObject({
+  path,
+  /** The transaction that is undone, with all later ones, and its time. */
+  beforeZxid: zxid,
+  ts: z.int().min(0),
+  /** Restores the znodes below `path` too, and deletes those that were created later. */
+  isRecursive: z.boolean().default(false),
+  isPreview: z.boolean().default(false),
+})
+export type ZnodeRestore = z.output<typeof znodeRestore>
 const content = z.string().max(1024 * 1024)
 export const newZnode = z.strictObject({ path, data: content })
 export const znodeEdit = z.strictObject({
@@ -79,6 +125,8 @@ export const znodeEdit = z.strictObject({
   data: content,
   /** The version that was edited: if another client has changed the znode since, the change is refused. */
   version: z.number().int(),
+  /** The `created` of its stat: if the znode was deleted and created again since, the change is refused. */
+  created: zxid.optional(),
 })
 export const aclEdit = z.strictObject({
   path,
@@ -88,10 +136,28 @@ export const aclEdit = z.strictObject({
     )
     .min(1),
   aclVersion: z.number().int(),
+  created: zxid.optional(),
 })
 export const znodeImport = z.strictObject({
   znodes: z
-    .array(z.strictObject({ path, text: content.optional(), base64: content.optional() }))
+    .array(
+      z.strictObject({
+        path,
+        text: content.optional(),
+        base64: content.optional(),
+        acl: z
+          .array(
+            z.strictObject({
+              scheme: z.string(),
+              id: z.string(),
+              permissions: z.string().regex(/^[cdrwa]*$/),
+            }),
+          )
+          .min(1)
+          .optional(),
+        sequence: z.int().min(0).optional(),
+      }),
+    )
     .min(1)
     .max(20_000),
   /** Overwrites the data of existing znodes. */

@@ -49,8 +49,12 @@ export class Access {
     for (const acl of acls) await this.#admin.deleteAcls(acl)
   }
 
-  setPassword(name: string, password: string): Promise<void> {
-    return this.#admin.alterUserScramCredentials(name, password)
+  /** Replaces the password of every mechanism that the user has, so that the old one stops working. */
+  async setPassword(name: string, password: string): Promise<void> {
+    const user = (await this.#admin.describeUserScramCredentials()).find(known => known.name === name)
+    if (user === undefined) demandTrimmed(name)
+    for (const mechanism of new Set([...(user?.mechanisms ?? []), 'SCRAM-SHA-512' as const]))
+      await this.#admin.alterUserScramCredentials(name, password, { mechanism })
   }
 
   async deleteUser(name: string): Promise<void> {
@@ -66,6 +70,8 @@ export class Access {
     const given = Object.entries(limits).filter(
       (limit): limit is [string, number | null] => limit[1] !== undefined,
     )
+    if (given.some(([, value]) => value !== null))
+      for (const name of Object.values(entity)) demandTrimmed(name ?? '')
     const named = Object.fromEntries(Object.entries(entity).filter(([, name]) => name !== undefined))
     await this.#admin.alterClientQuotas(named as QuotaEntity, Object.fromEntries(given))
   }
@@ -87,4 +93,8 @@ export class Access {
     const configs = await this.#admin.describeConfigs({ type: 'broker', name }, settings)
     return new Map(configs.map(({ name: key, value }) => [key, value]))
   }
+}
+
+function demandTrimmed(name: string): void {
+  if (name !== name.trim()) throw new RequestError(400, `the name "${name}" has stray white space. Remove it`)
 }

@@ -38,6 +38,7 @@ import type { TopicUsage } from './topics/usage.ts'
 import type { Audit } from './users/audit.ts'
 import { demandDeclarations } from './users/permissions.ts'
 import type { ZnodeAudit } from './znodes/znode-audit.ts'
+import type { ZnodeHistory } from './znodes/znode-history.ts'
 import type { Znodes } from './znodes/znodes.ts'
 
 /** The services that answer the API's requests. */
@@ -52,6 +53,7 @@ export interface Services {
   subjects: Subjects
   znodes: Znodes
   znodeAudit: ZnodeAudit
+  znodeHistory: ZnodeHistory
   activity: ActivityReader
   history: History
   incidents: Incidents
@@ -83,7 +85,10 @@ export function createApi(services: Services) {
     .route('/streams', streamsRoutes(services.streams))
     .route('/schemas', schemaRoutes(services.subjects))
     .route('/subjects', subjectRoutes(services.subjects))
-    .route('/znodes', znodeRoutes(services.znodes, services.znodeAudit, services.activity))
+    .route(
+      '/znodes',
+      znodeRoutes(services.znodes, services.znodeAudit, services.znodeHistory, services.activity),
+    )
     .route('/logs', logRoutes(services.history))
     .route('/access', accessRoutes(services.access))
     .route('/brokers', brokerRoutes(services.brokers))
@@ -93,7 +98,7 @@ export function createApi(services: Services) {
     .route('/', usageRoutes(services.usage, services.topics))
     .route('/history', historyRoutes(services.history, services.live))
     .route('/audit', auditRoutes(services.audit))
-    .route('/incidents', incidentRoutes(services.incidents, services.silences))
+    .route('/incidents', incidentRoutes(services.incidents, services.silences, services.live))
     .route('/silences', silenceRoutes(services.silences, services.live))
   demandDeclarations(api.routes)
   return api

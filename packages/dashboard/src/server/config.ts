@@ -57,9 +57,12 @@ const schema = z.strictObject({
    * encrypted.
    */
   tls: z.strictObject({ certificate: z.string(), key: z.string() }).optional(),
-  /** Whether the page asks for its token. Default: only if `host` is reachable from other machines. */
+  /**
+   * Whether the page asks for its token. Default: if other machines can reach `host` or `publicUrl`, or if the
+   * dashboard has credentials.
+   */
   asksForToken: z.boolean().optional(),
-  /** File that holds the token. Created if missing. */
+  /** File that holds the token. Created if missing. Default: `dashboard-token` in the working directory. */
   tokenFile: z.string().optional(),
   /**
    * The file that lists the dashboard's users and their permissions. If it is set, users log in by name and
@@ -73,6 +76,10 @@ const schema = z.strictObject({
    * encoded.
    */
   formatsDirectory: z.string().optional(),
+  /** The directories of a ZooKeeper server, from whose transaction logs the history of znodes is read. */
+  znodeHistory: z
+    .strictObject({ dataDir: z.string().min(1), dataLogDir: z.string().min(1).optional() })
+    .optional(),
 })
 
 /** Settings of a dashboard: the cluster it shows, and its own address. */
@@ -84,6 +91,6 @@ export function readConfig(disk: Disk, path: string): Promise<DashboardConfig> {
     disk,
     path,
     withSection('forDashboard', schema.check(checkCluster)),
-    'docs/guides/monitoring.md',
+    'docs/guides/monitor-setup.md',
   )
 }

@@ -1,8 +1,17 @@
-import { Admin, type Cluster, type TopicInfo } from '@vivarium/kafka-client'
-import { partitionsOf } from '@vivarium/kafka-client/internal'
+import type { Cluster, TopicInfo } from '@vivarium/kafka-client'
+import {
+  groupLag,
+  type PartitionLag,
+  type PresumedOffset,
+  partitionsOf,
+  topicsReadBy,
+} from '@vivarium/kafka-client/internal'
 import { type Metric, prometheusText, type Sample } from '@vivarium/platform'
-import { readable } from './brokers/broker-pings.ts'
-import { type GroupOffsets, offsetsOfGroups } from './groups/group-offsets.ts'
+import { isRestricted } from '../api/users.ts'
+import { offsetsOfGroups } from './groups/group-offsets.ts'
+import { boundsOf } from './topics/partition-offsets.ts'
+import { everybody, type User } from './users/user.ts'
+import { isVisible } from './users/visible-names.ts'
 
 /** Several Prometheus servers may ask; they share an answer for this long. */
 const sharedMs = 10_000
@@ -20,7 +29,7 @@ interface Scrape {
   /** Offsets by `topic partition`. Partitions whose leader does not answer are left out. */
   starts: ReadonlyMap<string, number>
   ends: ReadonlyMap<string, number>
-  groups: readonly GroupOffsets[]
+  groups: readonly { id: string; rows: readonly PartitionLag[] }[]
   members: ReadonlyMap<string, number>
   /** Number of committed offsets that have no series of their own. */
   omitted: number
@@ -38,10 +47,10 @@ const metrics: readonly Metric<Scrape>[] = [
   eachPartition('leader', 'Id of the broker that leads a partition; -1 if none does.', ({ leader }) => leader),
   eachPartition('leader_is_preferred', 'Whether the first replica leads a partition.', ({ leader, replicas }) => Number(leader === replicas[0])),
   eachPartition('under_replicated_partition', 'Whether a replica of a partition is not in sync.', ({ isr, replicas }) => Number(isr.length < replicas.length)),
-  eachOffset('current_offset', 'Offset from which a group continues.', offset => offset),
-  eachOffset('lag', 'Records of a partition that a group has not read.', lagOf),
-  eachTopic('current_offset_sum', 'Sum of the offsets from which a group continues, by topic.', offset => offset),
-  eachTopic('lag_sum', 'Records of a topic that a group has not read.', lagOf),
+  eachOffset('current_offset', 'Offset from which a group continues.', ({ committed }) => committed),
+  eachOffset('lag', 'Records of a partition that a group has not read.', ({ lag }) => lag),
+  eachTopic('current_offset_sum', 'Sum of the offsets from which a group continues, by topic.', ({ committed }) => committed ?? 0),
+  eachTopic('lag_sum', 'Records of a topic that a group has not read.', ({ lag }) => lag),
   gauge('vivarium_consumergroup_partitions_omitted', 'Committed offsets without series by partition, because there are so many. /metrics?partitions=all has them.', ({ omitted }) => omitted),
   gauge('kafka_consumergroup_members', 'Members of a group.', ({ members }) => [...members].map(([consumergroup, count]): Sample => [{ consumergroup }, count])),
 ]
@@ -50,17 +59,23 @@ const metrics: readonly Metric<Scrape>[] = [
 export class Exporter {
   readonly #cluster: Cluster
   readonly #members: () => ReadonlyMap<string, number>
+  readonly #presumedOf: (group: string) => readonly PresumedOffset[] | undefined
   #sample: Promise<Scrape> | null = null
   #scrapedMs = Number.NEGATIVE_INFINITY
 
-  /** `members` returns the number of members of each group. */
-  constructor(cluster: Cluster, members: () => ReadonlyMap<string, number>) {
+  /** `members` returns the number of members of each group, and `presumedOf` what the monitor knows about uncommitted partitions. */
+  constructor(
+    cluster: Cluster,
+    members: () => ReadonlyMap<string, number>,
+    presumedOf: (group: string) => readonly PresumedOffset[] | undefined = () => [],
+  ) {
+    this.#presumedOf = presumedOf
     this.#cluster = cluster
     this.#members = members
   }
 
   /** The metrics in Prometheus' text format. Rejects if the brokers do not answer. */
-  async text({ allPartitions = false } = {}): Promise<string> {
+  async text({ allPartitions = false, user = everybody } = {}): Promise<string> {
     const nowMs = performance.now()
     if (this.#sample === null || nowMs - this.#scrapedMs >= sharedMs) {
       this.#scrapedMs = nowMs
@@ -70,24 +85,29 @@ export class Exporter {
       })
     }
     const sample = await this.#sample
-    const offsets = sample.groups.reduce((sum, { committed }) => sum + committed.length, 0)
+    const offsets = sample.groups.reduce((sum, { rows }) => sum + rows.length, 0)
     const omitted = allPartitions || offsets <= maxGroupPartitions ? 0 : offsets
-    return [...prometheusText(metrics, { ...sample, omitted })].join('')
+    return [
+      ...prometheusText(
+        metrics.map(metric => limitedTo(user, metric)),
+        { ...sample, omitted },
+      ),
+    ].join('')
   }
 
   async #scrape(): Promise<Scrape> {
     const topics = await this.#cluster.refresh(null)
-    const positions = partitionsOf(topics)
-    const led = await readable(this.#cluster, positions)
-    const offsets = async (at: 'earliest' | 'latest') => {
-      const found = led.length === 0 ? [] : await new Admin(this.#cluster).listOffsets(led, at)
-      return new Map(found.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
-    }
-    const [starts, ends, groups] = await Promise.all([
-      offsets('earliest'),
-      offsets('latest'),
+    const all = partitionsOf(topics)
+    const byTopic = Map.groupBy(all, ({ topic }) => topic)
+    const [{ starts, ends }, offsets] = await Promise.all([
+      boundsOf(this.#cluster, all),
       offsetsOfGroups(this.#cluster),
     ])
+    const groups = offsets.map(group => {
+      const partitions = topicsReadBy(group).flatMap(topic => byTopic.get(topic) ?? [])
+      const rows = groupLag(group, partitions, { starts, ends }, this.#presumedOf(group.id))
+      return { id: group.id, rows: rows.filter(({ position }) => position !== null) }
+    })
     return {
       brokers: this.#cluster.brokers.size,
       topics,
@@ -98,6 +118,17 @@ export class Exporter {
       omitted: 0,
     }
   }
+}
+
+/** Leaves out the series of the topics and groups that are closed to a user. */
+function limitedTo(user: User, metric: Metric<Scrape>): Metric<Scrape> {
+  if (!isRestricted(user)) return metric
+  const read = (scrape: Scrape) => {
+    const samples = metric.read(scrape)
+    if (typeof samples !== 'object' || samples === null) return samples
+    return [...samples].filter(([labels]) => isVisible(user, labels))
+  }
+  return { ...metric, read }
 }
 
 function gauge(name: string, about: string, read: Metric<Scrape>['read']): Metric<Scrape> {
@@ -118,34 +149,27 @@ function eachPartition(
   })
 }
 
-/** Reads a value from a committed offset and the end of its partition; undefined if it is not known. */
-type ReadOffset = (offset: number, end: number | undefined) => number | undefined
+/** Reads a value from a group's progress in a partition; null if it is not known. */
+type ReadOffset = (row: PartitionLag) => number | null
 
-function lagOf(offset: number, end: number | undefined): number | undefined {
-  return end === undefined ? undefined : Math.max(0, end - offset)
-}
-
-/** Declares a metric of each topic that a group has read: the sum over its partitions. */
+/** Declares a metric of each topic that a group has read: the sum over its partitions, if all are available. */
 function eachTopic(name: string, about: string, read: ReadOffset): Metric<Scrape> {
-  return gauge(`kafka_consumergroup_${name}`, about, function* ({ groups, ends }) {
-    for (const { id: consumergroup, committed } of groups)
-      for (const [topic, positions] of Map.groupBy(committed, position => position.topic)) {
-        const values = positions.map(({ partition, offset }) =>
-          read(offset, ends.get(`${topic} ${partition}`)),
-        )
-        yield [{ consumergroup, topic }, values.reduce<number>((sum, value) => sum + (value ?? 0), 0)]
-      }
+  return gauge(`kafka_consumergroup_${name}`, about, function* ({ groups }) {
+    for (const { id: consumergroup, rows } of groups)
+      for (const [topic, own] of Map.groupBy(rows, row => row.topic))
+        if (!own.some(row => row.unknown === null && read(row) === null))
+          yield [{ consumergroup, topic }, own.reduce((sum, row) => sum + (read(row) ?? 0), 0)]
   })
 }
 
 /** Declares a metric of each partition that a group has read. */
 function eachOffset(name: string, about: string, read: ReadOffset): Metric<Scrape> {
-  return gauge(`kafka_consumergroup_${name}`, about, function* ({ groups, ends, omitted }) {
+  return gauge(`kafka_consumergroup_${name}`, about, function* ({ groups, omitted }) {
     if (omitted > 0) return
-    for (const { id: consumergroup, committed } of groups)
-      for (const { topic, partition, offset } of committed) {
-        const value = read(offset, ends.get(`${topic} ${partition}`))
-        if (value !== undefined) yield [{ consumergroup, topic, partition }, value]
+    for (const { id: consumergroup, rows } of groups)
+      for (const row of rows) {
+        const value = read(row)
+        if (value !== null) yield [{ consumergroup, topic: row.topic, partition: row.partition }, value]
       }
   })
 }

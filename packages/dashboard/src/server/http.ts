@@ -1,7 +1,8 @@
 import type { HttpBindings } from '@hono/node-server'
 import { getConnInfo } from '@hono/node-server/conninfo'
 import { Refusal } from '@vivarium/jobs/internal'
-import { KafkaError, ServerError } from '@vivarium/kafka-client'
+import { ConnectionError, KafkaError, ServerError } from '@vivarium/kafka-client'
+import { DeliveryTimeoutError } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import { ZooKeeperError, errorCode as zooKeeperCode } from '@vivarium/zookeeper-client'
@@ -75,12 +76,34 @@ const explained: Record<number, string> = {
   [errorCode.GROUP_SUBSCRIBED_TO_TOPIC]: 'a member still subscribes to the topic',
 }
 
+const explainedByZooKeeper: Record<number, string> = {
+  [zooKeeperCode.NONODE]: 'does not exist',
+  [zooKeeperCode.BADVERSION]: 'was changed by somebody else since you opened it',
+  [zooKeeperCode.NODEEXISTS]: 'exists already',
+  [zooKeeperCode.NOAUTH]: 'is protected by an ACL that does not allow this to the dashboard’s ZooKeeper user',
+}
+
+function explain(error: Error): string {
+  if (error instanceof ZooKeeperError && error.path != null && error.code in explainedByZooKeeper)
+    return `${error.path} ${explainedByZooKeeper[error.code]} (${error.message})`
+  const words = error instanceof ServerError ? explained[error.code] : undefined
+  return words === undefined ? error.message : `${error.message}: ${words}`
+}
+
 /** Answers with `{ "error": "…" }` and a matching status. */
 export function answerError(error: Error, c: Context): Response {
   reportIfBug(error)
-  const words = error instanceof ServerError ? explained[error.code] : undefined
-  const reason = words === undefined ? error.message : `${error.message}: ${words}`
-  return c.json({ error: reason }, statusOf(error))
+  const isInDoubt = c.req.method !== 'GET' && isUnanswered(error)
+  const doubt = isInDoubt ? '. The outcome is unknown, so check it before you try again' : ''
+  return c.json({ error: explain(error) + doubt }, statusOf(error))
+}
+
+/** Whether a server may have carried out the request that failed with this error. */
+function isUnanswered(error: Error): boolean {
+  if (error instanceof ServerError) return error.code === errorCode.REQUEST_TIMED_OUT
+  if (error instanceof ZooKeeperError)
+    return error.code === zooKeeperCode.CONNECTIONLOSS || error.code === zooKeeperCode.OPERATIONTIMEOUT
+  return error instanceof ConnectionError || error instanceof DeliveryTimeoutError
 }
 
 function statusOf(error: Error): Status {

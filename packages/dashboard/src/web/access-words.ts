@@ -125,21 +125,61 @@ export const programs = {
 } as const
 export type Program = keyof typeof programs
 
-/** Returns the ACLs that a client needs. A topic name that ends with `*` is a prefix. */
+/** Reads `anna` or `User:anna`. A name may contain colons itself, as `spiffe://shop/web` does. */
+export function principalOf(typed: string): string {
+  const name = typed.trim().replace(/^user:\s*/i, '')
+  return /^[A-Z][a-z]+:/.test(name) ? name : `User:${name}`
+}
+
+/** Says why ACLs for these inputs would not do what the user means; null if they would. */
+export function grantProblem({
+  principal,
+  topic,
+  id,
+}: {
+  principal: string
+  topic: string
+  id: string
+}): string | null {
+  // A distinguished name has commas, too.
+  if (principal.includes(',') && !principal.includes('=')) return 'Grant access to one user at a time.'
+  if (principal.includes('*') && principal !== 'User:*') return 'A user is one name, or * for everybody.'
+  const pattern = [...namesIn(topic), ...namesIn(id)].find(name => name.slice(0, -1).includes('*'))
+  if (pattern !== undefined)
+    return `Kafka matches only the beginning of a name, as in shop-*, so ${pattern} would match nothing.`
+  const invalid = namesIn(topic).find(name => !/^[\w.-]*\*?$/.test(name))
+  return invalid === undefined
+    ? null
+    : `No topic can be named “${invalid}”. Separate several topics with commas.`
+}
+
+function namesIn(list: string): string[] {
+  return list.split(',').flatMap(name => name.trim() || [])
+}
+
+/**
+ * Returns the ACLs that a client needs. `topic` and `id` may list several names, separated by commas. A name
+ * that ends with `*` is a prefix.
+ */
 export function aclsFor(
   program: Program,
   { principal, topic, id }: { principal: string; topic: string; id: string },
 ): Acl[] {
-  const allow = (resourceType: Acl['resourceType'], name: string, ...operations: Operation[]): Acl[] =>
-    operations.map(operation => ({
-      resourceType,
-      principal,
-      operation,
-      host: '*',
-      permissionType: 'ALLOW' as const,
-      resourceName: name.length > 1 && name.endsWith('*') ? name.slice(0, -1) : name,
-      patternType: name.length > 1 && name.endsWith('*') ? ('PREFIXED' as const) : ('LITERAL' as const),
-    }))
+  const allow = (resourceType: Acl['resourceType'], names: string, ...operations: Operation[]): Acl[] =>
+    namesIn(names).flatMap(name =>
+      operations.map(operation => ({
+        resourceType,
+        principal,
+        operation,
+        host: '*',
+        permissionType: 'ALLOW' as const,
+        resourceName: name.length > 1 && name.endsWith('*') ? name.slice(0, -1) : name,
+        patternType: name.length > 1 && name.endsWith('*') ? ('PREFIXED' as const) : ('LITERAL' as const),
+      })),
+    )
+  const prefixes = namesIn(id)
+    .map(name => name.replace(/\*?$/, '*'))
+    .join()
   switch (program) {
     case 'producer':
       return allow('TOPIC', topic, 'WRITE')
@@ -149,9 +189,9 @@ export function aclsFor(
       return [
         ...allow('TOPIC', topic, 'READ', 'WRITE'),
         // A stream application keeps its state in topics whose names begin with its id.
-        ...allow('TOPIC', `${id}*`, 'ALL'),
-        ...allow('GROUP', `${id}*`, 'ALL'),
-        ...allow('TRANSACTIONAL_ID', `${id}*`, 'ALL'),
+        ...allow('TOPIC', prefixes, 'ALL'),
+        ...allow('GROUP', prefixes, 'ALL'),
+        ...allow('TRANSACTIONAL_ID', prefixes, 'ALL'),
       ]
   }
 }

@@ -3,6 +3,7 @@ import { groupIdIn } from '../api/group-path.ts'
 import { Account } from './components/account.tsx'
 import { ClusterBar } from './components/cluster-bar.tsx'
 import { DialogButton, Dialogs, openDialog } from './components/dialog.tsx'
+import { lazy } from './components/lazy.tsx'
 import { Empty, Loading, PageHead } from './components/page.tsx'
 import { RangeSwitch } from './components/range-switch.tsx'
 import { Sidebar } from './components/sidebar.tsx'
@@ -22,11 +23,12 @@ import { Incident } from './pages/incident.tsx'
 import { Logs } from './pages/logs.tsx'
 import { Overview } from './pages/overview.tsx'
 import { Schemas } from './pages/schemas/schemas.tsx'
-import { Subject } from './pages/schemas/subject.tsx'
 import { Application, Streams } from './pages/streams.tsx'
 import { Topic } from './pages/topics/topic.tsx'
 import { Topics } from './pages/topics/topics.tsx'
 import { ZooKeeper } from './pages/zookeeper/zookeeper.tsx'
+
+const Subject = lazy(async () => (await import('./pages/schemas/subject.tsx')).Subject)
 
 /** The paths of the pages whose content depends on the time range. */
 const usesTimeRange = /^(|zookeeper|logs|alerts|incidents(\/.*)?|groups\/.*|(topics|brokers)\/.*\/metrics)$/
@@ -45,6 +47,7 @@ export function App() {
         <main id="main">
           <ClusterBar />
           <Bypass />
+          <StaleNotice />
           <Page />
           {live.value === null && usesLiveState.test(path.value.join('/')) ? <Loading /> : null}
         </main>
@@ -139,6 +142,18 @@ function Freshness() {
     <output class={`freshness ${isPartial ? 'old' : kind}`} title={reason ?? ''}>
       {text}
     </output>
+  )
+}
+
+/** The overview, the alerts and the incidents say this in their own words. */
+function StaleNotice() {
+  const { kind, ageMs, reason } = freshness.value
+  if (kind !== 'old' || ['', 'alerts', 'incidents'].includes(path.value[0] ?? '')) return null
+  return (
+    <p class="banner bad" role="status">
+      No data has come from the monitor{ageMs === null ? '' : ` for ${span(ageMs)}`}, so states, lag, logs and
+      charts are the last known ones. {reason}
+    </p>
   )
 }
 

@@ -32,6 +32,26 @@ function withEncodedParams<T extends object>(client: T): T {
 
 type Answer<T> = { ok: boolean; status: number; json(): Promise<T> }
 
+/** An error response of the server. */
+export class Refused extends Error {
+  readonly status: number
+
+  constructor(status: number, message: string) {
+    super(message)
+    this.status = status
+  }
+}
+
+/** A request got no response, so it may or may not have been carried out. */
+class Unanswered extends Error {}
+
+/** Describes why a change has failed, and says so if it may have been carried out all the same. */
+export function failureOf(error: Error): string {
+  const doubt =
+    error instanceof Unanswered ? ' The outcome is unknown, so check it before you try again.' : ''
+  return error.message + doubt
+}
+
 /** Opens the login page when the session has ended. */
 export function askForLogin({ status }: { status: number }): void {
   if (status === 401) location.reload()
@@ -40,7 +60,7 @@ export function askForLogin({ status }: { status: number }): void {
 /** Returns the content of a response. Throws the server's reason if it refuses. */
 export async function ask<T>(answer: Promise<Answer<T>>): Promise<T> {
   const response = await answer.catch(() => {
-    throw new Error('The dashboard does not answer.')
+    throw new Unanswered('The dashboard does not answer.')
   })
   askForLogin(response)
   if (!response.ok) throw await refusalOf(response)
@@ -53,7 +73,10 @@ export async function ask<T>(answer: Promise<Answer<T>>): Promise<T> {
  */
 export async function refusalOf(response: Answer<unknown>): Promise<Error> {
   const content = (await response.json().catch(() => null)) as { error?: string } | null
-  return new Error(content?.error ?? `The dashboard or its proxy answered with status ${response.status}.`)
+  if (content?.error !== undefined) return new Refused(response.status, content.error)
+  const message = `The dashboard or its proxy answered with status ${response.status}.`
+  // A proxy that has given up does not know what has become of the request.
+  return response.status >= 500 ? new Unanswered(message) : new Refused(response.status, message)
 }
 
 /** Follows server-sent events until the returned function is called. */
@@ -93,6 +116,8 @@ export interface Asked<T> {
   /** null until the first response. */
   value: T | null
   error: string | null
+  /** Set if the server says that the thing does not exist. */
+  isMissing?: boolean | undefined
 }
 
 /**
@@ -122,11 +147,13 @@ export function useSearch<T>(
           const value = await load()
           if (!signal.aborted) setState({ key, text, value, error: null })
         } catch (error) {
+          const isMissing = error instanceof Refused && error.status === 404
           if (!signal.aborted)
             setState(old => ({
               key,
               text,
-              value: old?.key === key && old.text === text ? old.value : null,
+              value: old?.key === key && old.text === text && !isMissing ? old.value : null,
+              isMissing,
               error: (error as Error).message,
             }))
         }
@@ -134,7 +161,12 @@ export function useSearch<T>(
     [key, text, everyMs, change],
   )
   if (state?.key !== key) return { value: null, error: null, isPending: true }
-  return { value: state.value, error: state.error, isPending: state.text !== text }
+  return {
+    value: state.value,
+    error: state.error,
+    isMissing: state.isMissing,
+    isPending: state.text !== text,
+  }
 }
 
 /**

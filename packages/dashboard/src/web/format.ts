@@ -9,6 +9,12 @@ export function count(value: number | null | undefined): string {
   return value == null ? '–' : number.format(value)
 }
 
+/** `12`; `≥ 12` or `unknown` if the true number may be higher. */
+export function countAtLeast(value: number | null | undefined, isPartial: boolean | undefined): string {
+  if (!isPartial) return count(value)
+  return value ? `≥ ${count(value)}` : 'unknown'
+}
+
 /** `12.3K` */
 export function shortCount(value: number | null | undefined): string {
   return value == null ? '–' : short.format(value)

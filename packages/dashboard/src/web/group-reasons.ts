@@ -11,7 +11,7 @@ const maxStalled = 3
 export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
   const { members, look } = group
   const partitions = subscribedOf(group)
-  const waiting = partitions.filter(partition => (lagOf(partition) ?? 0) > 0)
+  const waiting = partitions.filter(partition => (partition.lag ?? 0) > 0)
   const lag = sumOf(waiting)
   const reasons = lossesInWords(look, nowMs)
   // Find committed offsets beyond the end of the log. A fast consumer cannot cause a false match, because the
@@ -24,6 +24,19 @@ export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
       `The committed offset is beyond the end of ${named(ahead)}, so the group may skip records that its lag does not count. ` +
         'Reset its offsets if the topic was recreated or truncated.',
     )
+  const unavailable = partitions.filter(({ unknown }) => unknown === null)
+  if (unavailable.length > 0)
+    reasons.push(`The lag in ${named(unavailable)} is unknown, because no leader reports the end of the log.`)
+  const uncommitted = partitions.filter(({ unknown }) => unknown)
+  if (uncommitted.length > 0) {
+    const records = counted(
+      uncommitted.reduce((sum, { unknown }) => sum + unknown!, 0),
+      'record',
+    )
+    reasons.push(
+      `The group has never committed ${named(uncommitted)}, so it is unknown whether it has read ${records} there.`,
+    )
+  }
   // `lag` is current, but the page displays `look.lag`, which the monitor sampled a few seconds ago. Say "no
   // lag" only if the displayed number agrees.
   if (lag === 0) return look?.lag || reasons.length > 0 ? reasons : ['The group has no lag.']
@@ -38,10 +51,10 @@ export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
   const slowest = slowestMember(group)
   if (slowest !== null && members.length > 1 && slowest.lag > lag * standsOut)
     reasons.push(`${slowest.clientId} is the slowest: ${percent(slowest.lag / lag)} of the lag.`)
-  const fullest = waiting.toSorted((a, b) => lagOf(b)! - lagOf(a)!)[0]!
-  if (partitions.length > 2 && waiting.length > 1 && lagOf(fullest)! > lag * standsOut)
+  const fullest = waiting.toSorted((a, b) => b.lag! - a.lag!)[0]!
+  if (partitions.length > 2 && waiting.length > 1 && fullest.lag! > lag * standsOut)
     reasons.push(
-      `${named([fullest])} has ${percent(lagOf(fullest)! / lag)} of the lag: its keys occur more often, or its records take longer.`,
+      `${named([fullest])} has ${percent(fullest.lag! / lag)} of the lag: its keys occur more often, or its records take longer.`,
     )
   const oldest = oldestOf(partitions)
   // Omit this sentence if the monitor has reported a time lag, because the page already shows that value.
@@ -68,7 +81,7 @@ export function stalledPartitions(group: GroupDetails): GroupPartition[] {
   const stuck = partitions.filter(isStuck)
   if (stuck.length > 0 || (members.length > 0 && !look?.stalledMs)) return stuck
   return partitions
-    .filter(({ oldestMs }) => oldestMs !== null)
+    .filter(({ oldestMs, committed }) => oldestMs !== null && committed !== null)
     .sort((a, b) => a.oldestMs! - b.oldestMs!)
     .slice(0, maxStalled)
 }
@@ -104,13 +117,13 @@ export function oldestOf(partitions: readonly GroupPartition[]): number | null {
   return times.length === 0 ? null : Math.min(...times)
 }
 
-/** The lag in a partition; null if that is not known. */
-export function lagOf({ committed, end }: Pick<GroupPartition, 'committed' | 'end'>): number | null {
-  return committed === null || end === null ? null : Math.max(0, end - committed)
+/** Whether the true lag in these partitions may be higher than their sum. */
+export function isPartial(partitions: readonly GroupPartition[]): boolean {
+  return partitions.some(({ unknown }) => unknown !== 0)
 }
 
 export function sumOf(partitions: readonly GroupPartition[]): number {
-  return partitions.reduce((sum, partition) => sum + (lagOf(partition) ?? 0), 0)
+  return partitions.reduce((sum, partition) => sum + (partition.lag ?? 0), 0)
 }
 
 function named(partitions: readonly GroupPartition[]): string {

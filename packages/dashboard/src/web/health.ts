@@ -7,10 +7,10 @@ import {
   outageOf,
   plainSummary,
 } from '@vivarium/monitor/internal'
+import { entriesOf } from '../api/alert-entries.ts'
 import { type Condition, presentConditions } from '../api/conditions.ts'
 import type { Brief, BrokerView } from '../api/live.ts'
 import type { Part } from '../api/parts.ts'
-import { entriesOf } from './alert-entries.ts'
 import { count, counted, span } from './format.ts'
 import { quorumOf } from './quorum-health.ts'
 
@@ -367,8 +367,16 @@ function consumers({ consumers: byVerdict, brokers: record }: Brief): Finding {
     return finding('unknown', 'The lag of consumer groups is not known', 'Brokers are down')
   const total = Object.values(byVerdict).reduce((sum, alike) => sum + alike.count, 0)
   if (total === 0) return finding('good', 'No consumer groups')
-  const detail = empty === undefined ? '' : `${count(empty.count)} without members: ${empty.names.join(', ')}`
-  const rest = total - (empty?.count ?? 0)
-  if (rest === 0) return finding('unknown', `No members in ${counted(total, 'consumer group')}`)
-  return finding('good', `${counted(rest, 'consumer group')} keeping up`, detail)
+  const unknown = byVerdict['unknown-position']
+  const detail = [
+    ...(empty === undefined ? [] : [`${count(empty.count)} without members: ${empty.names.join(', ')}`]),
+    ...(unknown === undefined
+      ? []
+      : [`${count(unknown.count)} at an unknown position: ${unknown.names.join(', ')}`]),
+  ].join('; ')
+  const rest = total - (empty?.count ?? 0) - (unknown?.count ?? 0)
+  if (rest > 0) return finding('good', `${counted(rest, 'consumer group')} keeping up`, detail)
+  return unknown === undefined
+    ? finding('unknown', `No members in ${counted(total, 'consumer group')}`)
+    : finding('unknown', 'The lag of consumer groups is not known', detail)
 }

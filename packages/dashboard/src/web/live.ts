@@ -1,10 +1,10 @@
 import { computed, type Signal, signal } from '@preact/signals'
 import { acknowledgementKey } from '@vivarium/monitor/internal'
 import { isSilencedBy } from '@vivarium/monitor/silencing'
+import { entriesOf } from '../api/alert-entries.ts'
 import type { Brief, BriefSnapshot, BriefUpdate, Sample, ThroughputSample } from '../api/live.ts'
 import { isAbout } from '../api/parts.ts'
 import { includesRole, type Me, type Role } from '../api/users.ts'
-import { entriesOf } from './alert-entries.ts'
 import { resolve } from './base-path.ts'
 import { listen } from './client.ts'
 
@@ -105,6 +105,9 @@ export const freshness = computed(
     return { kind: ageMs > maxAgeMs.value || !isConnected.value ? 'old' : 'live', ageMs, reason }
   },
 )
+
+/** Whether the monitor's samples on the page are only the last known ones. */
+export const isStale = computed(() => freshness.value.kind === 'old')
 
 function take(message: BriefUpdate): void {
   const {

@@ -60,10 +60,13 @@ export async function listKept(cluster: Cluster, name: string | null) {
  * A deletion freezes the ISR, so it may include a broker that had just lost unsynced records. If only such
  * unconfirmed logs are at hand, the undelete waits for the other members (`awaited`), because they would
  * truncate their logs when they return. It does not wait for those in `accountedFor`, which are live or drained.
+ *
+ * A log from an older snapshot of its volume is chosen only if no other is as long (`isOutdated`). Its broker then
+ * refuses to lead until the controller has compared all replicas.
  */
 function sourcesOf(
   formerIsr: number[],
-  replicas: readonly { broker: number; logEndOffset: number; isUnconfirmed: boolean }[],
+  replicas: readonly { broker: number; logEndOffset: number; isUnconfirmed: boolean; isOutdated: boolean }[],
   accountedFor: ReadonlySet<number>,
 ) {
   const candidates = replicas.filter(({ broker }) => formerIsr.includes(broker))
@@ -73,8 +76,10 @@ function sourcesOf(
   const awaited = mayLackRecords ? missing.filter(id => !accountedFor.has(id)) : []
   const endOffset = Math.max(0, ...candidates.map(({ logEndOffset }) => logEndOffset))
   const longest = candidates.filter(({ logEndOffset }) => logEndOffset === endOffset)
-  const isr = awaited.length > 0 ? [] : longest.map(({ broker }) => broker)
-  return { formerIsr, isr, awaited, mayLackRecords, endOffset }
+  const trusted = longest.filter(({ isOutdated }) => !isOutdated)
+  const isOutdated = longest.length > 0 && trusted.length === 0
+  const isr = awaited.length > 0 ? [] : (isOutdated ? longest : trusted).map(({ broker }) => broker)
+  return { formerIsr, isr, awaited, mayLackRecords, isOutdated, endOffset }
 }
 
 /**

@@ -34,7 +34,7 @@ export function brokersWith(cluster: Cluster, { key }: { key: number }, purpose:
  */
 const maxCommitBytes = 800_000
 /** Allowance for the fixed fields of the record that stores an offset. */
-const recordOverheadBytes = 64
+const recordOverheadBytes = 96
 
 /** Commits a group's offsets for one topic, even if the group has members or the topic does not exist yet. */
 export async function commitRestored(

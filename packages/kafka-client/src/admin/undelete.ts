@@ -39,7 +39,6 @@ const rebalanceTimeoutMs = 20_000
 const rebalancePollMs = 250
 const statesWithMembers = ['Stable', 'PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling']
 const concurrentCommits = 32
-const maxListedOffsets = 100
 
 const nameIsTaken =
   'a topic with the same name exists, and records have been written to it. Fix: stop its producers, delete that topic, and undelete with --topic-id'
@@ -49,24 +48,34 @@ export interface UndeletedTopic extends KeptTopic {
   readonly notices: string[]
 }
 
+export interface UndeleteOptions {
+  /** Whether to restore the topic although no live broker has some of its partitions. */
+  readonly isPartial?: boolean
+}
+
 /** Returns the reason why the topic cannot be undeleted now, or null if nothing prevents the undelete. */
-export async function obstacleToUndelete(cluster: Cluster, kept: KeptTopic): Promise<string | null> {
+export async function obstacleToUndelete(
+  cluster: Cluster,
+  kept: KeptTopic,
+  options: UndeleteOptions = {},
+): Promise<string | null> {
   const [namesake] = await cluster.refresh([kept.name])
-  return obstacleWith(cluster, kept, namesake)
+  return obstacleWith(cluster, kept, namesake, options)
 }
 
 async function obstacleWith(
   cluster: Cluster,
   kept: KeptTopic,
   namesake: TopicInfo | undefined,
+  { isPartial }: UndeleteOptions,
 ): Promise<string | null> {
   const { partitions, isDeleting, absentBrokers, topicId } = kept
   const unsure = partitions.findIndex(({ awaited }) => awaited.length > 0)
   if (unsure >= 0)
     return `the live replicas of partition ${unsure} missed the deletion, and may lack records that brokers ${partitions[unsure]!.awaited} have. Fix: start those brokers, or drain them if they are lost`
   const lost = partitions.findIndex(({ isr }) => isr.length === 0)
-  if (lost >= 0)
-    return `no live broker has partition ${lost}. It was on brokers ${partitions[lost]!.formerIsr}, which are down, have purged it to free disk space, or failed before they created its log`
+  if (lost >= 0 && !isPartial)
+    return `no live broker has partition ${lost}. It was on brokers ${partitions[lost]!.formerIsr}, which are down, have purged it to free disk space, or failed before they created its log. Fix: start those brokers, or pass --partial to do without that partition’s records`
   if (namesake === undefined || namesake.topicId === topicId)
     return isDeleting ? unfinishedDeletion(absentBrokers) : null
   const down = namesake.partitions.flatMap(({ replicas }) => replicas).find(id => !cluster.brokers.has(id))
@@ -85,12 +94,17 @@ function unfinishedDeletion(absentBrokers: readonly number[]): string {
  * Undeletes a topic, and waits until it appears in the metadata of all brokers. If the topic cannot be
  * undeleted, rejects with a KafkaError that says why.
  */
-export function undelete(cluster: Cluster, kept: KeptTopic): Promise<UndeletedTopic> {
-  return new Undelete(cluster, kept).run()
+export function undelete(
+  cluster: Cluster,
+  kept: KeptTopic,
+  options: UndeleteOptions = {},
+): Promise<UndeletedTopic> {
+  return new Undelete(cluster, kept, options).run()
 }
 
 class Undelete {
   readonly #cluster: Cluster
+  readonly #options: UndeleteOptions
   readonly #notices: string[] = []
   /** The deleted topic to restore, as the brokers most recently described it. */
   #kept: KeptTopic
@@ -109,16 +123,15 @@ class Undelete {
    * deleted; ZERO_UUID if there is no such topic.
    */
   #deletedNamesakeId = ZERO_UUID
-  /** The deleted topic that had the name next, if there is one. */
-  #successor: KeptTopic | undefined
   /**
    * Whether the request to recreate the topic has been sent. If so, the topic may already exist, even if the
    * response was lost.
    */
   #wasRequested = false
 
-  constructor(cluster: Cluster, kept: KeptTopic) {
+  constructor(cluster: Cluster, kept: KeptTopic, options: UndeleteOptions) {
     this.#cluster = cluster
+    this.#options = options
     this.#kept = kept
   }
 
@@ -142,10 +155,35 @@ class Undelete {
       if (this.#reservedMs !== null) await this.#release()
     }
     this.#noteUnconfirmedPartitions()
-    this.#noteDoubtfulOffsets()
+    this.#noteMissingPartitions()
+    this.#noteOutdatedPartitions()
     await this.#followUp('Could not purge the replaced topic', () => this.#purgeNamesake())
     await this.#followUp('Could not move the topic off drained brokers', () => this.#resumeDrain(replicas))
     return { ...this.#kept, notices: this.#notices }
+  }
+
+  #noteMissingPartitions(): void {
+    const indexes = this.#missingPartitions
+    if (indexes.length === 0) return
+    this.#notices.push(
+      `No live broker had these partitions: ${indexes.join(', ')}. Each starts empty once all its replicas are running and none has a record.`,
+    )
+  }
+
+  get #missingPartitions(): number[] {
+    return this.#kept.partitions.flatMap(({ isr }, index) => (isr.length === 0 ? [index] : []))
+  }
+
+  #noteOutdatedPartitions(): void {
+    const indexes = this.#outdatedPartitions
+    if (indexes.length === 0) return
+    this.#notices.push(
+      `The in-sync replicas of these partitions are from an older snapshot of a volume: ${indexes.join(', ')}. Each stays offline while another replica has more records or is down, and vivarium doctor then names the fix.`,
+    )
+  }
+
+  get #outdatedPartitions(): number[] {
+    return this.#kept.partitions.flatMap(({ isOutdated }, index) => (isOutdated ? [index] : []))
   }
 
   #noteUnconfirmedPartitions(): void {
@@ -155,27 +193,6 @@ class Undelete {
     if (indexes.length === 0) return
     this.#notices.push(
       `These partitions were restored from brokers that missed the deletion, and may lack their last records if those brokers had lost power: ${indexes.join(', ')}.`,
-    )
-  }
-
-  /**
-   * A coordinator that has missed a deletion assigns offsets to topics by their commit time, so with a fast clock it
-   * saves them with the next topic. Restoring them would be a guess, and a wrong one would skip records.
-   */
-  #noteDoubtfulOffsets(): void {
-    if (this.#successor === undefined) return
-    const restored = new Map(this.#kept.groups.map(({ groupId, offsets }) => [groupId, offsets]))
-    const doubtful = this.#successor.groups.flatMap(({ groupId, offsets }) => {
-      const known = new Set(restored.get(groupId)?.map(({ partition }) => partition))
-      return offsets
-        .filter(({ partition, offset }) => offset > 0 && !known.has(partition))
-        .filter(({ partition, offset }) => offset <= (this.#kept.partitions[partition]?.endOffset ?? 0))
-        .map(({ partition, offset }) => `${groupId} at ${offset} in partition ${partition}`)
-    })
-    if (doubtful.length === 0) return
-    const more = doubtful.length > maxListedOffsets ? `, and ${doubtful.length - maxListedOffsets} more` : ''
-    this.#notices.push(
-      `These offsets were saved with a later topic of the same name, and were not restored: ${doubtful.slice(0, maxListedOffsets).join(', ')}${more}. If they belong to this topic, set them with vivarium groups reset-offsets.`,
     )
   }
 
@@ -191,11 +208,10 @@ class Undelete {
       throw new KafkaError(`Topic ${name} is no longer kept`, { isRetriable: this.#wasRequested })
     this.#kept = kept
     const [present] = await this.#cluster.refresh([name])
-    const obstacle = await obstacleWith(this.#cluster, kept, present)
+    const obstacle = await obstacleWith(this.#cluster, kept, present, this.#options)
     if (obstacle !== null) throw this.#refusal(obstacle)
     const newest = keptWithName.at(-1)!
     if (newest !== kept) this.#deletedNamesakeId = newest.topicId
-    this.#successor = keptWithName[keptWithName.indexOf(kept) + 1]
     return present?.topicId === topicId ? undefined : present
   }
 
@@ -218,7 +234,10 @@ class Undelete {
     const answer = await cluster.any(alterKeptTopic, {
       topicId,
       isPurge: false,
-      partitions: this.#kept.partitions,
+      // The brokers treat a missing partition like a lost volume, so they erase no copy that turns up later.
+      partitions: this.#kept.partitions.map(({ isr, formerIsr }) => ({
+        isr: isr.length > 0 ? isr : formerIsr,
+      })),
     })
     if (answer.errorCode === errorCode.TOPIC_ALREADY_EXISTS)
       throw this.#refusal('the topic’s znodes were modified concurrently. Fix: try again')
@@ -380,7 +399,9 @@ class Undelete {
         allowAutoTopicCreation: false,
       })
       const { partitions } = topics[0]!
-      for (const part of [...topics, ...partitions]) checked(part, `Topic ${name} on broker ${id}`)
+      const mayBeOffline = [...this.#missingPartitions, ...this.#outdatedPartitions]
+      const restored = partitions.filter(({ partitionIndex }) => !mayBeOffline.includes(partitionIndex))
+      for (const part of [...topics, ...restored]) checked(part, `Topic ${name} on broker ${id}`)
       return partitions.flatMap(({ replicaNodes }) => replicaNodes)
     })
     return replicas

@@ -1,3 +1,4 @@
+import { parseAddress } from '@vivarium/platform'
 import { KafkaError } from '../common/errors.ts'
 import type { Address } from './connection.ts'
 
@@ -17,19 +18,15 @@ export function parseBootstrapServers(options: { bootstrapServers: string | read
     )
   }
   const entries = [servers].flat().flatMap(some => `${some}`.split(/[,;]/).map(entry => entry.trim()))
-  const addresses = entries.filter(entry => entry !== '').map(parseAddress)
+  const addresses = entries.filter(entry => entry !== '').map(brokerAddress)
   if (addresses.length === 0)
     throw new KafkaError(`no broker is named: give bootstrapServers host:port, ${example}`)
   return addresses
 }
 
-/**
- * Like Java's client, ignores a protocol such as `PLAINTEXT://`, because people copy addresses from a
- * broker's `listeners`.
- */
-function parseAddress(entry: string): Address {
-  const [, host, port] = /^(?:\w+:\/\/)?\[?([^[\]/@\s]+?)\]?:(\d{1,5})$/.exec(entry) ?? []
-  if (host === undefined || Number(port) < 1 || Number(port) > 65_535)
+function brokerAddress(entry: string): Address {
+  const address = parseAddress(entry)
+  if (!address?.host || address.port === 0)
     throw new KafkaError(`'${entry}' is not a valid broker address; it takes host:port`)
-  return { host, port: Number(port) }
+  return address
 }

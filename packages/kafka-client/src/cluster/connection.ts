@@ -93,7 +93,7 @@ interface Waiting {
 }
 
 /** How this client introduces itself to brokers. */
-export const software = { clientSoftwareName: 'vivarium', clientSoftwareVersion: '0.6.0' }
+export const software = { clientSoftwareName: 'vivarium', clientSoftwareVersion: '0.7.0' }
 
 /** A connection to a broker. Chooses the newest version of each request that both sides support. */
 export class BrokerConnection {
@@ -430,12 +430,17 @@ export class BrokerConnection {
     const correlationId = this.#takeCorrelationId()
     const pieces = encodeRequestPieces(api, version, { correlationId, clientId: this.#clientId }, body)
     const response = new Promise<Buffer>((resolve, reject) => {
-      const timer = this.#clock.after(timeoutMs, () =>
-        this.#fail(
-          new RequestTimeoutError(`${this.#name} did not answer ${api.name} within ${timeoutMs} ms`),
-        ),
-      )
-      this.#waiting.set(correlationId, { apiKey: api.key, resolve, reject, timer })
+      const expire = () => {
+        // A broker that throttles this client leaves the requests unread that were already on their way.
+        const leftMs = this.#quietUntilMs + timeoutMs - this.#clock.monotonicMs()
+        if (this.#quietUntilMs > 0 && leftMs > 0) waiting.timer = this.#clock.after(leftMs, expire)
+        else
+          this.#fail(
+            new RequestTimeoutError(`${this.#name} did not answer ${api.name} within ${timeoutMs} ms`),
+          )
+      }
+      const waiting = { apiKey: api.key, resolve, reject, timer: this.#clock.after(timeoutMs, expire) }
+      this.#waiting.set(correlationId, waiting)
       this.#write(pieces)
     })
     const { onRequest } = this.#settings

@@ -5,6 +5,8 @@ import type { Membership, PartitionOffset, TopicPartition } from '../common/reco
 import type { Cluster } from './cluster.ts'
 import { disbeliefMs } from './known-topics.ts'
 
+export const fencedInstanceHint = 'another member uses the same groupInstanceId'
+
 /**
  * An offset, together with the leader epoch of the preceding record. The epoch lets the next reader detect
  * that the log was truncated (KIP-320).
@@ -122,7 +124,8 @@ export async function commitOnce(
     for (const { name, partitions } of answer.topics)
       for (const { partitionIndex, errorCode: code } of partitions) {
         if (code === errorCode.NONE) continue
-        error = new ServerError(code, `committing the offset of ${name}-${partitionIndex}`)
+        const hint = code === errorCode.FENCED_INSTANCE_ID ? fencedInstanceHint : null
+        error = new ServerError(code, `committing the offset of ${name}-${partitionIndex}`, hint)
         if (!error.isRetriable) throw error
         refused.add(`${name} ${partitionIndex}`)
       }

@@ -18,11 +18,15 @@ export async function needShareGroups(cluster: Cluster): Promise<void> {
   )
 }
 
-export function switchedOff(cluster: Cluster): KafkaError {
+/** Whether the brokers are Apache's, whose share groups skip old records, read aborted ones and drop failed ones. */
+export function hasApacheDefaults(cluster: Cluster): boolean {
   // Only Apache's clusters without ZooKeeper have this feature.
-  const fix =
-    cluster.levelOf('metadata.version') > 0
-      ? 'run `kafka-features.sh --bootstrap-server … upgrade --feature share.version=1`'
-      : 'all its live brokers must be of Vivarium, and their `group.coordinator.rebalance.protocols` must name `share`'
+  return cluster.levelOf('metadata.version') > 0
+}
+
+export function switchedOff(cluster: Cluster): KafkaError {
+  const fix = hasApacheDefaults(cluster)
+    ? 'run `kafka-features.sh --bootstrap-server … upgrade --feature share.version=1`'
+    : 'all its live brokers must be of Vivarium, and their `group.coordinator.rebalance.protocols` must name `share`'
   return new KafkaError(`share groups, which queues need, are switched off in this cluster: ${fix}`)
 }

@@ -74,7 +74,7 @@ export class BufferFullError extends KafkaError {
   }
 }
 
-/** A partition took no records within `deliveryTimeoutMs`. They may have been written nevertheless. */
+/** A partition acknowledged no records within `deliveryTimeoutMs`. They may have been written nevertheless. */
 export class DeliveryTimeoutError extends KafkaError {}
 
 /** A broker refused a request. `code` is one of Kafka's error codes. */

@@ -1,11 +1,11 @@
-import { parseExact } from '@vivarium/platform/internal/base'
 import type { Format } from './formats.ts'
+import { jsonSchemaCheck } from './json-schema-check.ts'
 import { registeredFormat } from './registered-format.ts'
 import type { SchemaRegistry } from './registry.ts'
 import type { RegistrySession } from './registry-session.ts'
 import type { JsonSchemaValue } from './schema-values.ts'
 import { Lazy } from './steps.ts'
-import { stringifyExact } from './strict-json.ts'
+import { readJson, stringifyExact, writeJson } from './strict-json.ts'
 import { headBytes, readId, withId } from './wire-format.ts'
 
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
@@ -13,8 +13,8 @@ export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMe
 /**
  * A format for JSON with a schema registry, compatible with Confluent's serializers. The TypeScript type of
  * the values is inferred from the schema, or can be given explicitly: `jsonSchema<Order>(…)`. An integer
- * beyond ±2⁵³ is read as a bigint, so give the type explicitly if your integers can be that large. Values are
- * not validated: use `json(validator)` for that.
+ * beyond ±2⁵³ is read as a bigint, except where the schema says `number`, so give the type explicitly if your
+ * integers can be that large. Values are validated when they are written.
  *
  * @example topic('notes', { value: jsonSchema(registry, 'notes-value', { type: 'object', properties: { text: { type: 'string' } } }) })
  */
@@ -30,13 +30,36 @@ function formatOf(session: RegistrySession, subject: string, schema: object): Fo
   const id = new Lazy(function* () {
     return yield* session.register(subject, stringifyExact(schema), { schemaType: 'JSON' })
   })
+  let check: ((json: string) => void) | undefined
   return {
     name: `json schema ${subject}`,
     prepareSerialize: () => id.prepare(),
-    serialize: value => withId(id.get(), Buffer.from(stringifyExact(value))),
+    serialize: value => {
+      const written = writeJson(value)
+      check ??= jsonSchemaCheck(stringifyExact(schema))
+      check(written.toString())
+      return withId(id.get(), written)
+    },
     deserialize: (bytes, start, end) => {
       readId(bytes, start, end)
-      return parseExact(bytes.toString('utf8', start + headBytes, end))
+      return withNumbers(readJson(bytes, start + headBytes, end), schema)
     },
   }
+}
+
+interface SchemaPart {
+  readonly type?: string | readonly string[]
+  readonly items?: SchemaPart
+  readonly properties?: Readonly<Record<string, SchemaPart>>
+}
+
+/** Turns the bigints in a parsed value into numbers where the schema, as far as it is written in place, asks for one. */
+function withNumbers(value: unknown, schema: SchemaPart | undefined): unknown {
+  if (typeof value === 'bigint') return schema?.type?.includes('number') ? Number(value) : value
+  if (typeof value !== 'object' || value === null || schema === undefined) return value
+  if (Array.isArray(value)) return value.map(item => withNumbers(item, schema.items))
+  const fields = value as Record<string, unknown>
+  for (const name in schema.properties)
+    if (Object.hasOwn(fields, name)) fields[name] = withNumbers(fields[name], schema.properties[name])
+  return value
 }

@@ -35,3 +35,16 @@ export function decodeIndexes(
   const indexes = count === 0 ? [0] : Array.from({ length: count }, next)
   return indexes.every(Number.isSafeInteger) ? { indexes, at } : null
 }
+
+/** The parts of protobuf-es's `DescMessage` that give its place. That package is optional, so its types are not used. */
+interface Message {
+  readonly parent: Message | undefined
+  readonly file: { readonly proto: { readonly messageType: readonly unknown[] } }
+  readonly proto: { readonly nestedType: readonly unknown[] }
+}
+
+/** Counts as descriptors do, where the entry types of maps take an index too. */
+export function indexesOf({ parent, file, proto }: Message): number[] {
+  if (parent === undefined) return [file.proto.messageType.indexOf(proto)]
+  return [...indexesOf(parent), parent.proto.nestedType.indexOf(proto)]
+}

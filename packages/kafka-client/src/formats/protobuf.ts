@@ -1,7 +1,9 @@
 import { type DescFile, type DescMessage, fromBinary, type MessageShape, toBinary } from '@bufbuild/protobuf'
+import { isReflectMessage, type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
 import { type DescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
+import { asError } from '../common/errors.ts'
 import type { Format } from './formats.ts'
-import { decodeIndexes, encodeIndexes } from './message-indexes.ts'
+import { decodeIndexes, encodeIndexes, indexesOf } from './message-indexes.ts'
 import { registeredFormat } from './registered-format.ts'
 import type { SchemaRegistry } from './registry.ts'
 import { inContextOf } from './registry-requests.ts'
@@ -39,7 +41,8 @@ function formatOf<D extends DescMessage>(
   })
   const writers = new Map<number, Lazy<readonly DescriptorProto[]>>()
   const writerOf = (id: number) =>
-    writers.get(id) ?? remember(writers, id, new Lazy(() => messagesOf(session, id, subject)))
+    writers.get(id) ??
+    remember(writers, id, new Lazy(() => messagesOf(session, id, subject), { keepsVerdict: true }))
   // Fields have numbers, so a record with the indexes of this message needs no schema.
   const isOwn = (bytes: Buffer, start: number, end: number) =>
     end - start >= headBytes + ownIndexes.length &&
@@ -51,6 +54,7 @@ function formatOf<D extends DescMessage>(
       // toBinary would write the fields of another message that happen to have the same names.
       if ((value.$typeName ?? message.typeName) !== message.typeName)
         throw new TypeError(`the value is a ${value.$typeName}, not a ${message.typeName}`)
+      checkFields(reflect(message, value))
       return withId(ownId.get(), ownIndexes, toBinary(message, value))
     },
     prepareDeserialize: (bytes, start, end) =>
@@ -68,6 +72,33 @@ function formatOf<D extends DescMessage>(
         throw new TypeError(`it holds the message ${name} of schema ${id}, not ${message.name}`)
       return fromBinary(message, bytes.subarray(found.at, end))
     },
+  }
+}
+
+/** `toBinary` converts some values of a wrong type in silence, whereas the setters of the reflection API refuse them. */
+function checkFields(message: ReflectMessage): void {
+  const probe = reflect(message.desc)
+  for (const field of message.fields.filter(field => message.isSet(field))) {
+    const parts: unknown[] = []
+    try {
+      if (field.fieldKind === 'list')
+        for (const item of message.get(field)) {
+          probe.get(field).add(item)
+          parts.push(item)
+        }
+      else if (field.fieldKind === 'map')
+        for (const [key, item] of message.get(field)) {
+          probe.get(field).set(key, item)
+          parts.push(item)
+        }
+      else {
+        parts.push(message.get(field))
+        probe.set(field, parts[0])
+      }
+    } catch (error) {
+      throw new TypeError(`invalid ${field}: ${asError(error).message}`, { cause: error })
+    }
+    for (const part of parts) if (isReflectMessage(part)) checkFields(part)
   }
 }
 
@@ -118,10 +149,4 @@ function nameAt(
 ): string | undefined {
   const found = messages[first!]
   return found === undefined || rest.length === 0 ? found?.name : nameAt(found.nestedType, rest)
-}
-
-/** Counts as descriptors do, where the entry types of maps take an index too. */
-function indexesOf({ parent, file, proto }: DescMessage): number[] {
-  if (parent === undefined) return [file.proto.messageType.indexOf(proto)]
-  return [...indexesOf(parent), parent.proto.nestedType.indexOf(proto)]
 }

@@ -12,15 +12,37 @@ export function registeredFormat<T>(
   subject: string,
   build: (session: RegistrySession) => Format<T>,
 ): Format<T> {
-  const session = sessionOf(registry)
   const variants = new Map<string, Format<T>>()
   return {
-    ...build(session),
+    ...following(registry, build),
     forState: applicationId => {
       if (!variants.has(applicationId))
-        variants.set(applicationId, build(sparing(session, subject, applicationId)))
+        variants.set(
+          applicationId,
+          following(registry, session => build(sparing(session, subject, applicationId))),
+        )
       return variants.get(applicationId)!
     },
+  }
+}
+
+/** Builds a format for each registry that is in use, so that the schema ids of a test's stand-in never reach a real topic. */
+function following<T>(registry: SchemaRegistry, build: (session: RegistrySession) => Format<T>): Format<T> {
+  const formats = new WeakMap<RegistrySession, Format<T>>()
+  const current = () => {
+    const session = sessionOf(registry)
+    if (!formats.has(session)) formats.set(session, build(session))
+    return formats.get(session)!
+  }
+  const { name, prepareDeserialize } = current()
+  return {
+    name,
+    prepareSerialize: () => current().prepareSerialize?.(),
+    serialize: value => current().serialize(value),
+    ...(prepareDeserialize && {
+      prepareDeserialize: (bytes, start, end) => current().prepareDeserialize!(bytes, start, end),
+    }),
+    deserialize: (bytes, start, end) => current().deserialize(bytes, start, end),
   }
 }
 

@@ -1,4 +1,4 @@
-import type { SchemaWithReferences } from './references.ts'
+import type { SchemaRegistry } from './registry-interface.ts'
 import { type RegistryOptions, RegistryRequests, UnknownSchemaError } from './registry-requests.ts'
 import {
   HttpSession,
@@ -6,27 +6,13 @@ import {
   type RegistrySession,
   type SchemaDetails,
 } from './registry-session.ts'
+import { standInFor } from './stand-ins.ts'
 import { remember, runBlocking, type Steps } from './steps.ts'
 
-export type { RegisteredSchema }
-
-/** Stores schemas. Formats request each schema once. */
-export interface SchemaRegistry {
-  /**
-   * Returns the schema with this id. Ids are unique only within a schema context, so pass the `subject` that
-   * the record was written for.
-   */
-  find(id: number, subject?: string): string
-  /** Returns the newest schema of a subject. Topics have the subjects `<topic>-key` and `<topic>-value`. */
-  latest(subject: string): RegisteredSchema
-  /**
-   * Returns the id of a schema under this subject, and registers the schema if it is new. If the argument
-   * `more` is omitted, the schema type is Avro.
-   */
-  register(subject: string, schema: string, more?: Omit<SchemaWithReferences, 'schema'>): number
-}
+export type { RegisteredSchema, SchemaRegistry }
 
 const sessions = new WeakMap<SchemaRegistry, RegistrySession>()
+const urls = new WeakMap<SchemaRegistry, string>()
 
 /**
  * Connects formats to a schema registry with Confluent's HTTP API, such as Vivarium, Karapace, Apicurio or
@@ -38,19 +24,22 @@ const sessions = new WeakMap<SchemaRegistry, RegistrySession>()
 export function schemaRegistry(url: string, options: RegistryOptions = {}): SchemaRegistry {
   const session = new HttpSession(new RegistryRequests(url, options))
   const registry: SchemaRegistry = {
-    find: (id, subject) => runBlocking(session.find(id, subject)),
-    latest: subject => runBlocking(session.latest(subject)),
-    register: (subject, schema, more) => runBlocking(session.register(subject, schema, more)),
+    find: (id, subject) => runBlocking(sessionOf(registry).find(id, subject)),
+    latest: subject => runBlocking(sessionOf(registry).latest(subject)),
+    register: (subject, schema, more) => runBlocking(sessionOf(registry).register(subject, schema, more)),
   }
   sessions.set(registry, session)
+  urls.set(registry, url)
   return registry
 }
 
 /**
- * Returns the non-blocking interface of a registry. A registry that was not created by `schemaRegistry` is
- * wrapped in an adapter that calls its methods directly.
+ * Returns the non-blocking interface of a registry, or of the one that stands in for it now. A registry that was not
+ * created by `schemaRegistry` is wrapped in an adapter that calls its methods directly.
  */
-export function sessionOf(registry: SchemaRegistry): RegistrySession {
+export function sessionOf(named: SchemaRegistry): RegistrySession {
+  const url = urls.get(named)
+  const registry = (url === undefined ? undefined : standInFor(url)) ?? named
   if (!sessions.has(registry)) sessions.set(registry, adapted(registry))
   return sessions.get(registry)!
 }
@@ -91,7 +80,8 @@ export function schemasInMemory(): SchemaRegistry {
     },
     latest: subject => {
       const index = schemas.findLastIndex(stored => stored.subject === subject)
-      if (index < 0) throw new UnknownSchemaError(`no schema of ${subject} has been registered`)
+      if (index < 0)
+        throw new UnknownSchemaError(`no schema of ${subject} has been registered in the test's registry`)
       return { id: index + 1, schema: schemas[index]!.schema }
     },
     register: (subject, schema) => {

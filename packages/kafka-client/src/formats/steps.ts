@@ -2,6 +2,7 @@
 // generator can then run either blocking or asynchronously.
 
 import { keepNewest } from '@vivarium/platform/internal/base'
+import { isRetriable } from '../common/errors.ts'
 import { Callers } from './callers.ts'
 import { type FetchAnswer, type FetchRequest, fetchAnswer } from './fetch-answer.ts'
 import { fetchNow } from './fetch-now.ts'
@@ -37,18 +38,30 @@ interface Loading {
   readonly done: Promise<void>
 }
 
-/** A value from a registry. It is loaded once; a failure is not remembered. */
+/** A value from a registry. It is loaded once. After a failure, `prepare` tries again. */
 export class Lazy<T extends {}> {
   readonly #load: () => Steps<T>
   #value: T | undefined
   #loading: Loading | undefined
 
-  constructor(load: () => Steps<T>) {
+  readonly #keepsVerdict: boolean
+  /** Why the last `prepare` has failed, if another attempt would fail too. */
+  #verdict: unknown
+
+  /** With `keepsVerdict`, `get` throws the error of a `prepare` that has failed for good, instead of blocking to ask again. */
+  constructor(load: () => Steps<T>, { keepsVerdict = false } = {}) {
     this.#load = load
+    this.#keepsVerdict = keepsVerdict
+  }
+
+  /** The value, if it has been loaded. */
+  get known(): T | undefined {
+    return this.#value
   }
 
   /** Returns the value, and blocks if it has to be loaded. */
   get(): T {
+    if (this.#value === undefined && this.#verdict !== undefined) throw this.#verdict
     this.#value ??= runBlocking(this.#load())
     return this.#value
   }
@@ -64,9 +77,15 @@ export class Lazy<T extends {}> {
   #start(): Loading {
     const callers = new Callers()
     const done = runAsync(this.#load(), request => sendAsync(request, callers.allGone))
-      .then(value => {
-        this.#value ??= value
-      })
+      .then(
+        value => {
+          this.#value ??= value
+        },
+        error => {
+          if (this.#keepsVerdict && !isRetriable(error)) this.#verdict = error
+          throw error
+        },
+      )
       .finally(() => {
         callers.release()
         if (this.#loading?.callers === callers) this.#loading = undefined

@@ -6,6 +6,12 @@ import type { Batch } from './batch.ts'
 import type { Identity } from './identity.ts'
 
 const fullBatchBytes = 512 * 1024
+/** Brokers recognise the duplicates of a producer's last five batches in a partition. */
+export const maxInFlight = 5
+/** With fewer bytes waiting, one larger request after the response costs less than a further request now. */
+const worthwhileBytes = 64 * 1024
+/** Batches follow each other only if one that was sent within this time has been acknowledged. */
+const trustMs = 2_000
 const retryBackoff = { initialMs: 50, maxMs: 1_000 }
 /**
  * A short backoff for the first `failoverRetries` retries, which last about as long as Vivarium takes to
@@ -22,6 +28,8 @@ const uncertain: ReadonlySet<number> = new Set([
   errorCode.REQUEST_TIMED_OUT,
   errorCode.NETWORK_EXCEPTION,
   errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+  errorCode.NOT_LEADER_OR_FOLLOWER,
+  errorCode.KAFKA_STORAGE_ERROR,
   errorCode.INVALID_PRODUCER_EPOCH,
 ])
 const tooLarge: ReadonlySet<number> = new Set([errorCode.MESSAGE_TOO_LARGE, errorCode.RECORD_LIST_TOO_LARGE])
@@ -33,20 +41,29 @@ const forgotten: ReadonlySet<number> = new Set([
 
 /**
  * The action for a batch after a Produce response: treat it as written, resend it, split it and resend the
- * parts, or fail it permanently.
+ * parts, or fail it permanently. `later` means that an earlier batch has failed, which explains this failure.
  */
-export type Verdict = 'written' | 'again' | 'split' | 'refused'
+export type Verdict = 'written' | 'again' | 'split' | 'refused' | 'later'
 
 /**
- * The queued batches of one partition, in the order in which they must be written. Only the first batch is
- * ever in flight, so that batch always carries the partition's next sequence number, even on a retry. All
- * methods are synchronous.
+ * The queued batches of one partition, in the order in which they must be written. All methods are synchronous.
+ *
+ * With idempotence, up to five batches may be in flight, because a broker refuses a batch whose predecessor it
+ * lacks. That works only while nothing fails. Only the response to the first batch is ever acted on; a later batch
+ * that fails is merely sent again, alone, when it has become the first.
+ *
+ * Invariants:
+ * - A batch's sequence number is `nextSequence` plus the records before it in the queue, so it stays the same
+ *   until the epoch changes.
+ * - A batch follows only batches that are in flight on their first attempt, to the same leader.
+ * - A batch follows others only shortly after an acknowledgement in this epoch. A broker that does not know the
+ *   producer accepts any sequence number, and on a slow link the last request would time out.
+ * - A batch that may have been written is not sent again under another epoch, unless a broker has lost its state.
  */
 export class Outbox {
   readonly topic: string
   readonly partition: number
   readonly queue: Batch[] = []
-  isSending = false
   /** Earliest time for the next attempt after an error. */
   notBeforeMs = 0
   /** The last error of the first batch; null if it had none. */
@@ -60,6 +77,10 @@ export class Outbox {
   /** The identity under which this partition's batches are numbered; null before the first. */
   identity: Identity | null = null
   #nextSequence = 0
+  /** The batches that a request has taken, each with its leader. They may have left the queue since. */
+  readonly #sending = new Map<Batch, number>()
+  /** The time at which the last acknowledged batch of this epoch was sent. */
+  #confirmedMs = Number.NEGATIVE_INFINITY
   #retries = 0
   /** Size at which a batch is full. The last record may go a little beyond it. */
   #fullBytes = fullBatchBytes
@@ -75,8 +96,60 @@ export class Outbox {
     return `${this.topic}-${this.partition}`
   }
 
-  get nextSequence(): number {
-    return this.#nextSequence
+  get isSending(): boolean {
+    return this.#sending.size > 0
+  }
+
+  /** The first batch that is not in flight. Read it only if nothing is in flight, or if `mayFollow`. */
+  get waiting(): Batch {
+    return this.queue[this.#sending.size]!
+  }
+
+  /** Hands the waiting batch to a request, which must call `endAttempt`. */
+  beginAttempt(leader: number): Batch {
+    const batch = this.waiting
+    this.#sending.set(batch, leader)
+    return batch
+  }
+
+  endAttempt(batch: Batch): void {
+    this.#sending.delete(batch)
+  }
+
+  /** Whether another batch may be sent to this leader behind those in flight. */
+  mayFollow(leader: number | null, nowMs: number): boolean {
+    const count = this.#sending.size
+    const batch = this.queue[count]
+    return (
+      batch !== undefined &&
+      count < maxInFlight &&
+      this.#isTrusted(nowMs) &&
+      !batch.wasSent &&
+      !this.#isTooLarge(batch) &&
+      this.#sending.values().every(sentTo => sentTo === leader) &&
+      this.sequenceOf(batch) !== null
+    )
+  }
+
+  /** Whether the waiting batch justifies a request to a leader that has not answered the last one. */
+  isWorthRequest(nowMs: number): boolean {
+    const isFull = this.waiting !== this.queue.at(-1)
+    return this.#isTrusted(nowMs) && (isFull || this.waiting.writer.sizeBytes >= worthwhileBytes)
+  }
+
+  #isTrusted(nowMs: number): boolean {
+    return nowMs - this.#confirmedMs < trustMs
+  }
+
+  /** The sequence number of a batch; null if it must not be sent now, or has left the queue. */
+  sequenceOf(batch: Batch): number | null {
+    let sequence = this.#nextSequence
+    for (const earlier of this.queue) {
+      if (earlier === batch) return sequence % 2 ** 31
+      if (earlier.attempts !== 1 || !this.#sending.has(earlier) || earlier.identity !== this.identity) break
+      sequence += earlier.writer.recordCount
+    }
+    return null
   }
 
   /** Whether a record of about this size still fits into the last batch. */
@@ -90,14 +163,16 @@ export class Outbox {
     )
   }
 
-  /** Whether the first batch should wait for more records. */
+  /** Whether the waiting batch should wait for more records. */
   isLingering(nowMs: number): boolean {
-    const first = this.queue[0]!
-    return first.lingerUntilMs > nowMs && this.queue.length === 1 && first.writer.sizeBytes < this.#fullBytes
+    const batch = this.waiting
+    return (
+      batch.lingerUntilMs > nowMs && batch === this.queue.at(-1) && batch.writer.sizeBytes < this.#fullBytes
+    )
   }
 
-  /** The next batch to send. It is divided first if brokers have refused one of its size. */
-  next(): Batch | undefined {
+  /** The first batch. It is divided first if brokers have refused one of its size. */
+  first(): Batch | undefined {
     let batch = this.queue[0]
     while (batch !== undefined && !batch.wasSent && this.#isTooLarge(batch)) batch = this.#divide()[0]
     return batch
@@ -117,8 +192,11 @@ export class Outbox {
   /** Removes the first batch, which is written. */
   complete(): Batch {
     const batch = this.queue.shift()!
+    const { baseOffset } = batch.receipt!
+    if (baseOffset >= 0) this.lastOffset = baseOffset + batch.writer.recordCount - 1
     this.lastBytes = batch.writer.sizeBytes
-    this.#nextSequence = (this.#nextSequence + batch.writer.recordCount) % 2 ** 31
+    this.#advance(batch)
+    if (batch.identity === this.identity) this.#confirmedMs = batch.sentMs
     this.problem = null
     this.#retries = 0
     return batch
@@ -128,13 +206,14 @@ export class Outbox {
   startOver(identity: Identity | null): void {
     this.identity = identity
     this.#nextSequence = 0
+    this.#confirmedMs = Number.NEGATIVE_INFINITY
   }
 
-  /** Evaluates the answer to the first batch, and prepares the numbers for the next attempt. */
-  judge(code: number, isTransactional: boolean): Verdict {
-    const batch = this.queue[0]!
+  /** Evaluates the response to a batch, and prepares the numbers for the next attempt. */
+  judge(batch: Batch, code: number, isTransactional: boolean): Verdict {
     if (code === errorCode.NONE || code === errorCode.DUPLICATE_SEQUENCE_NUMBER) return 'written'
     if (uncertain.has(code)) batch.isUncertain = true
+    if (batch !== this.queue[0] || batch.identity !== this.identity) return 'later'
     if (tooLarge.has(code) && batch.writer.recordCount > 1) return 'split'
     if (forgotten.has(code) && !isTransactional && this.identity !== null) {
       this.#renumber()
@@ -144,15 +223,27 @@ export class Outbox {
   }
 
   /**
-   * Gives up on the first batch and removes it. If a broker may have written the batch, its sequence numbers
-   * may be in use, so the following batches get a new producer epoch. The new epoch also makes brokers reject
-   * the old batch if it arrives late.
+   * Gives up on the first batch, and returns the batches that it removes. If its sequence numbers may be in use, the
+   * following batches get a new producer epoch, which also makes brokers reject the old attempts if they arrive late.
+   *
+   * A new epoch would duplicate the batches behind it that a broker has written too. If `hasExpired`, those in doubt
+   * therefore expire with it. Otherwise they keep their numbers, and the response to their retry removes the doubt.
    */
-  giveUp(): Batch {
-    const batch = this.queue.shift()!
+  giveUp(hasExpired: boolean): Batch[] {
+    const first = this.queue.shift()!
     this.problem = null
-    if (batch.isUncertain && this.identity !== null) this.#renumber()
-    return batch
+    const isInDoubt = (batch: Batch) => batch.isUncertain || (batch.wasSent && this.#sending.has(batch))
+    const doubtful = first.isUncertain ? this.queue.findLastIndex(isInDoubt) + 1 : 0
+    if (doubtful > 0 && !hasExpired) {
+      this.#advance(first)
+      return [first]
+    }
+    if ((first.isUncertain || this.queue[0]?.wasSent) && this.identity !== null) this.#renumber()
+    return [first, ...this.queue.splice(0, doubtful)]
+  }
+
+  #advance({ identity, writer }: Batch): void {
+    if (identity === this.identity) this.#nextSequence = (this.#nextSequence + writer.recordCount) % 2 ** 31
   }
 
   /**
@@ -187,7 +278,7 @@ export class Outbox {
   timeoutError(deliveryTimeoutMs: number): Error {
     const { name, problem } = this
     const detail = problem === null ? '' : `; the last problem: ${problem.message}`
-    const message = `${name} took no records within ${deliveryTimeoutMs} ms${detail}`
+    const message = `${name} acknowledged no records within ${deliveryTimeoutMs} ms, but may have stored them${detail}`
     return new DeliveryTimeoutError(message, { cause: problem ?? undefined })
   }
 }

@@ -1,5 +1,6 @@
 import { compressionTypes } from '@vivarium/kafka-protocol'
 import { pushTo } from '@vivarium/platform/internal/base'
+import type { Batch } from './batch.ts'
 import type { Identity } from './identity.ts'
 import type { Outbox } from './outbox.ts'
 import type { SenderOptions } from './producer-options.ts'
@@ -12,7 +13,7 @@ const requestOverheadBytes = 64
 const fullRequestBytes = 16 * 1024 * 1024
 
 /**
- * Chooses the partitions of one leader whose first batches go into its next request; none if no batch is due. As in
+ * Chooses the partitions of one leader whose waiting batches go into its next request; none if no batch is due. As in
  * Java's producer, a lingering batch joins a request that leaves anyway. It takes only the room that is left.
  */
 export function chooseBatches(outboxes: readonly Outbox[], isDue: (outbox: Outbox) => boolean): Outbox[] {
@@ -23,12 +24,12 @@ export function chooseBatches(outboxes: readonly Outbox[], isDue: (outbox: Outbo
   for (const outbox of [...due, ...lingering]) {
     if (sizeBytes > fullRequestBytes) break
     chosen.push(outbox)
-    sizeBytes += outbox.queue[0]!.writer.sizeBytes
+    sizeBytes += outbox.waiting.writer.sizeBytes
   }
   return chosen
 }
 
-/** Collects the first batches of some partitions for one leader. */
+/** Collects one batch each of some partitions for one leader. */
 export class ProduceRequest {
   readonly #options: SenderOptions
   readonly #transactionalId: string | null
@@ -46,16 +47,18 @@ export class ProduceRequest {
     return this.#topics.size === 0
   }
 
-  /** Encodes the first batch of a partition, with its sequence number. */
-  encode(outbox: Outbox, identity: Identity | null): Buffer {
+  /** Encodes a batch, with its sequence number. Returns null if the batch must not be sent any more. */
+  encode(outbox: Outbox, batch: Batch, identity: Identity | null): Buffer | null {
     const { isIdempotent } = this.#options
-    if (isIdempotent && outbox.identity === null) outbox.startOver(identity)
+    if (isIdempotent && outbox.identity === null && batch === outbox.queue[0]) outbox.startOver(identity)
+    const sequence = outbox.sequenceOf(batch)
+    if (sequence === null) return null
     const stamp = {
       ...(outbox.identity ?? anonymous),
-      baseSequence: isIdempotent ? outbox.nextSequence : -1,
+      baseSequence: isIdempotent ? sequence : -1,
       isTransactional: this.#transactionalId !== null,
     }
-    const { writer, compression, compressed } = outbox.queue[0]!
+    const { writer, compression, compressed } = batch
     return writer.finish(stamp, compressionTypes.indexOf(compression), compressed)
   }
 

@@ -25,7 +25,8 @@ export interface ProducerOptions {
   lingerMs?: number
   /**
    * The limit on unacknowledged bytes. While the limit is reached, `send` rejects with a BufferFullError, and
-   * `ready` waits. In a transaction, `send` is never refused, so await `ready` before it. Default: no limit.
+   * `ready` waits. In a transaction, `send` is never refused, so await `ready` before it. By default, `send`
+   * refuses nothing, and `ready` waits at 64 MiB.
    */
   maxBufferedBytes?: number
   /**

@@ -1,14 +1,14 @@
-import { backoff, sleep } from '@vivarium/platform'
+import { sleep } from '@vivarium/platform'
 import type { Cluster } from '../cluster/cluster.ts'
 import { logOf } from '../cluster/internals.ts'
 import { Callbacks } from '../common/callbacks.ts'
 import { diagnostics, traceProcess } from '../common/diagnostics.ts'
 import { messageWithCauses, stackWithCauses } from '../common/error-text.ts'
-import { asError, NonRetriableError } from '../common/errors.ts'
+import { asError, KafkaError, NonRetriableError } from '../common/errors.ts'
 import { GroupEvents } from '../consumer/group-events.ts'
 import { type Decoder, DecoderError } from '../formats/decoding.ts'
 import type { DeadLetterQueue } from './dead-letter-queue.ts'
-import type { HeldJob, Job } from './job.ts'
+import { type HeldJob, type Job, retryDelayMs } from './job.ts'
 
 export type JobHandler = (job: Job<unknown, unknown>) => unknown
 
@@ -19,8 +19,6 @@ export interface FailurePolicy {
   readonly deadLetters: DeadLetterQueue | null
 }
 
-const defaultBackoffMs = 1_000
-const maxBackoffMs = 60_000
 const schemaRetryMs = 1_000
 
 /** Makes single attempts with the jobs of a queue, and reports them. */
@@ -51,8 +49,9 @@ export class JobRunner {
     try {
       const writing = policy.deadLetters?.watch(job)
       if (writing) await writing
-      const decoded = this.#decoder === null ? job : await this.decode(job, stopping)
-      if (decoded !== null) await this.#call(job, () => this.callbacks.run(() => handler(decoded)))
+      const decoded = this.#decoder === null ? job : await this.decode(job, policy, stopping)
+      if (decoded !== null && job.verdict === null)
+        await this.#call(job, () => this.callbacks.run(() => handler(decoded)))
       job.finish()
     } catch (thrown) {
       if (isFatal(thrown)) {
@@ -76,13 +75,20 @@ export class JobRunner {
    * Decodes a job. While the schema registry is unavailable, waits instead of failing the job, because that is
    * not the job's fault. Returns null if the job is given up in the meantime, or the queue stops.
    */
-  async decode(job: HeldJob, stopping: AbortSignal): Promise<Job<unknown, unknown> | null> {
+  async decode(
+    job: HeldJob,
+    policy: FailurePolicy,
+    stopping: AbortSignal,
+  ): Promise<Job<unknown, unknown> | null> {
     if (this.#decoder === null) return job
     while (!job.isLost && job.verdict === null)
       try {
         await this.#decoder.prepare([job], this.#cluster.closing)
         return job.decodedAs(this.#decoder.decode(job))
       } catch (error) {
+        // Without a dead-letter topic, the job is kept for a worker that has the right format.
+        if (error instanceof NonRetriableError && policy.deadLetters === null)
+          throw new KafkaError(error.message, { cause: error.cause })
         if (!(error instanceof DecoderError && error.isRetriable)) throw error
         if (this.#cluster.isClosed) break
         logOf(this.#cluster).retrying(error)
@@ -103,12 +109,8 @@ export class JobRunner {
       deliveries === 1 ? stackWithCauses(error) : undefined,
     )
     if (isFinal) return job.reject(error)
-    const delayMs = backoff(
-      { initialMs: retryBackoffMs ?? defaultBackoffMs, maxMs: maxBackoffMs },
-      deliveries - 1,
-    )
-    job.mayHurry = retryBackoffMs === undefined
-    job.releaseAt(this.#cluster.clock.monotonicMs() + delayMs)
+    job.mayHurry = retryBackoffMs === undefined && !job.isRetained
+    job.releaseAt(this.#cluster.clock.monotonicMs() + retryDelayMs(job, retryBackoffMs))
   }
 
   report(job: HeldJob, startMs: number, error: Error | null): void {

@@ -1,3 +1,4 @@
+import { backoff, type Clock } from '@vivarium/platform'
 import type { ReceivedRecord } from '../common/records.ts'
 import { type Verdict, verdict } from './acknowledgements.ts'
 
@@ -25,6 +26,22 @@ export interface Job<K = Buffer, V = Buffer> extends ReceivedRecord<K, V> {
 /** Fraction of the lock duration after which it is renewed. */
 const renewalShare = 0.5
 
+const defaultBackoffMs = 1_000
+const maxBackoffMs = 60_000
+
+export function retryDelayMs({ deliveries }: HeldJob, initialMs = defaultBackoffMs): number {
+  return backoff({ initialMs, maxMs: maxBackoffMs }, deliveries - 1)
+}
+
+/**
+ * Keeps the brokers from dropping a job at a limit that nobody has chosen. From the given delivery on, a job is never
+ * released while its queue runs: the queue renews the lock, and retries the job itself.
+ */
+export interface Retention {
+  readonly fromDelivery: number
+  readonly clock: Clock
+}
+
 /** The state of a job's lock, and the program's verdict. */
 export class HeldJob implements Job {
   readonly topic: string
@@ -44,6 +61,7 @@ export class HeldJob implements Job {
   /** Whether a failed job waits for another attempt in this program, instead of being released. */
   retriesHere = false
   wasRetriedHere = false
+  retention: Retention | null = null
   /** Whether the delay before its release may be cut short when the job holds up its partition. */
   mayHurry = false
   verdict: Verdict | null = null
@@ -84,6 +102,10 @@ export class HeldJob implements Job {
   /** Whether another member may have the job by now. */
   get isLost(): boolean {
     return this.#isLost
+  }
+
+  get isRetained(): boolean {
+    return this.retention !== null && this.deliveries >= this.retention.fromDelivery
   }
 
   /** The verdict in words. */
@@ -155,7 +177,10 @@ export class HeldJob implements Job {
   }
 
   get release(): () => void {
-    return () => this.#decide(verdict.release)
+    return () => {
+      if (this.isRetained) this.releaseAt(this.retention!.clock.monotonicMs() + retryDelayMs(this))
+      else this.#decide(verdict.release)
+    }
   }
 
   get reject(): (reason?: unknown) => void {

@@ -1,7 +1,7 @@
 /**
  * Keeps a poison job, which crashes every worker that runs it, from using up the deliveries of other jobs.
  *
- * In a share group (KIP-932), a broker drops a job after a limited number of deliveries. A crash costs one
+ * In a share group (KIP-932), a job may be dropped after a limited number of deliveries. A crash costs one
  * delivery for every job that the worker had acquired, whether or not the job had started. Releasing a job
  * costs a delivery too. Harmless jobs that are fetched together with a poison job would therefore be dropped
  * with it. A worker defends them in two ways:
@@ -19,10 +19,9 @@
  */
 
 import { keepNewest } from '@vivarium/platform/internal/base'
+import { defaultDeliveryLimit } from './delivery-limit.ts'
 import type { HeldJob } from './job.ts'
 
-/** The default of `group.share.delivery.count.limit`. */
-export const defaultDeliveryLimit = 5
 const maxRemembered = 10_000
 /**
  * How long a suspected poison job runs alone before other jobs may start. This limit applies only if the job

@@ -3,6 +3,7 @@ import { CodecError, ConnectionError, DamagedRecordsError } from '../common/erro
 import { RecordCursor } from '../common/record-cursor.ts'
 import type { ReceivedRecord, TopicPartition } from '../common/records.ts'
 import { type Acknowledgement, type Verdict, verdict } from './acknowledgements.ts'
+import { defaultDeliveryLimit } from './delivery-limit.ts'
 import { HeldJob } from './job.ts'
 
 /** Records that a broker has locked for this member. */
@@ -83,8 +84,9 @@ export class SharedPartition implements TopicPartition {
       if (job.releaseAtMs === null) continue
       const isHoldingUp = job.mayHurry && this.#lastAccepted - job.offset >= hurryAfterOffsets
       // Without renewal, the backoff must end before the lock does.
-      if (job.releaseAtMs > nowMs && !isHoldingUp && (canRenew || job.renewAtMs > nowMs)) continue
-      if (job.retriesHere && !job.isLost) {
+      const mayWait = canRenew || job.renewAtMs > nowMs || job.isRetained
+      if (job.releaseAtMs > nowMs && !isHoldingUp && mayWait) continue
+      if ((job.retriesHere || job.isRetained) && !job.isLost) {
         job.retryHere()
         retries.push(job)
       } else this.settle(job, verdict.release)
@@ -100,10 +102,14 @@ export class SharedPartition implements TopicPartition {
     return expiryMs
   }
 
-  /** Number of failed jobs that wait for their release. */
+  /**
+   * Number of failed jobs that wait for their release. Jobs that keep failing do not count, because they may stay for
+   * good, and must not keep the queue from fetching others.
+   */
   get resting(): number {
     let count = 0
-    for (const { releaseAtMs } of this.jobs.values()) if (releaseAtMs !== null) count++
+    for (const { releaseAtMs, deliveries } of this.jobs.values())
+      if (releaseAtMs !== null && deliveries < defaultDeliveryLimit) count++
     return count
   }
 
@@ -199,7 +205,7 @@ export class SharedPartition implements TopicPartition {
     this.#sent = []
   }
 
-  /** Returns new jobs. Damaged records are rejected; their errors go to `warn`. Throws a CodecError. */
+  /** Returns new jobs. Damaged records are released; their errors go to `warn`. Throws a CodecError. */
   acquire(
     ranges: readonly Acquired[],
     bytes: Buffer | null,
@@ -224,7 +230,7 @@ export class SharedPartition implements TopicPartition {
         const found = record.value as ReceivedRecord | Damage
         if ('cause' in found) {
           const last = Math.min(found.last, lastOffset)
-          this.#news.push({ first: offset, last, verdict: found.verdict })
+          this.#news.push({ first: offset, last, verdict: verdict.release })
           offset = last + 1
         } else {
           const job = settled.has(offset) ? null : this.#take(found, deliveryCount, sentMs)
@@ -278,7 +284,7 @@ export class SharedPartition implements TopicPartition {
         // After other errors, the rest of the answer is unusable, and another attempt may bring it whole.
         const offset = isDamaged ? cause.firstOffset : cursor.offset + 1
         const last = isDamaged ? cause.nextOffset - 1 : Number.MAX_SAFE_INTEGER
-        yield { offset, last, verdict: isDamaged ? verdict.reject : verdict.release, cause }
+        yield { offset, last, cause }
         if (!isDamaged) return
       }
   }
@@ -288,7 +294,6 @@ export class SharedPartition implements TopicPartition {
 interface Damage {
   offset: number
   last: number
-  verdict: Verdict
   cause: Error
 }
 

@@ -129,7 +129,7 @@ test(
       await using consumer = consumerOf(scene.cluster)
       await consumer.poll(10_000)
     }
-    assert.ok(scene.hasWarned(/last poll\(\) are not committed.*close\(\)/))
+    assert.ok(scene.hasWarned(/last poll\(\) are not committed.*commit\(\)/))
   }),
 )
 

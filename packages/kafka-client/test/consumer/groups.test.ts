@@ -144,6 +144,7 @@ test('a group changes from the classic to the new protocol while it is running',
   while (seen.length < 8)
     for (const consumer of [old, modern])
       seen.push(...(await consumer.poll(20)).map(({ value }) => Number(value)))
+  await old.commit()
   await old.close()
   await until(async () => (await modern.poll(1)).length === 0 && modern.assignment.length === 2)
   await modern.close()
@@ -387,11 +388,12 @@ test('a group reads a topic that was created again from its start, and commits i
   await write(topic, [4, 5, 6])
   assert.deepEqual(await pollUntil(consumer, 3), [4, 5, 6])
   assert.equal(await committed(topic), 0)
+  await consumer.commit()
   await consumer.close()
   assert.equal(await committed(topic), 3)
 })
 
-test('leaving a block commits only records before the last poll, and `close` commits all', async () => {
+test('leaving a block commits only records before the last poll, and `commit` commits all', async () => {
   await servers.createTopic('block')
   await write('block', [1, 2, 3, 4])
   await assert.rejects(async () => {
@@ -403,6 +405,7 @@ test('leaving a block commits only records before the last poll, and `close` com
   assert.equal(await committed('block'), 2)
   const consumer = consumerOf('block')
   assert.deepEqual(await pollUntil(consumer, 2), [3, 4])
+  await consumer.commit()
   await consumer.close()
   assert.equal(await committed('block'), 4)
 })
@@ -428,6 +431,7 @@ test('damaged records cause an error with their place, until the program skips t
   await assert.rejects(poll(), /damaged-0: offsets 1 to 1/)
   consumer.seek({ topic: 'damaged', partition: 0, offset: 2 })
   assert.deepEqual(await poll(), [3])
+  await consumer.commit()
   await consumer.close()
   assert.equal(await committed('damaged'), 3)
 })

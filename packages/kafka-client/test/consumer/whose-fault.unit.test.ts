@@ -225,7 +225,7 @@ test(
 
 const invalidRecords = {
   invalid: { topic: 'out', value: 7 as never },
-  unserializable: { topic: topic('out', { value: json() }), value: 7n } as never,
+  unserializable: { topic: topic('out', { value: json() }), value: Number.NaN } as never,
 }
 for (const [flaw, record] of Object.entries(invalidRecords))
   test(
@@ -307,6 +307,7 @@ for (const protocol of ['classic', 'consumer'] as const) {
             if (i === 5) await grant()
           }
           await scene.waitFor(() => offsets.length === 13)
+          if (reader === 'poll') await consumer.commit()
           await Promise.all([consumer.close(), loop])
           assert.deepEqual([offsets, await scene.committed('g')], [[...offsets.keys()], [13]])
           if (reader === 'poll') assert.ok(errors.length > 0 && errors.length < 20, `${errors.length} errors`)

@@ -95,10 +95,31 @@ test("a schema may be a variable of avsc's types", () => {
   for (const value of formatsOf(order, order)) assert.deepEqual({ ...(value as Order) }, { id: 1 })
 })
 
+test('a schema may be a constant, or come from a JSON file', () => {
+  const constant = {
+    type: 'record',
+    name: 'Order',
+    fields: [{ name: 'note', type: ['null', 'string'] }],
+  } as const
+  const note: string | null = copy(avro(schemasInMemory(), 'orders', constant), { note: 'a' }).note
+  assert.equal(note, 'a')
+
+  // The strings of an imported file have the type `string`, so the type of the values must be named.
+  const imported = { type: 'record', name: 'Order', fields: [{ name: 'id', type: 'int' }] }
+  assert.equal(copy(avro<{ id: number }>(schemasInMemory(), 'orders', imported), { id: 1 }).id, 1)
+  assert.deepEqual({ ...(copy(avro(schemasInMemory(), 'orders', imported), { id: 1 }) as object) }, { id: 1 })
+})
+
 test('JSON keeps 64-bit integers, and refuses what it cannot hold', () => {
   const values = jsonSchema<unknown>(schemasInMemory(), 'values', {})
   const value = { id: 9007199254740993n, small: 5, ratio: 0.12345678901234566, text: '12345678901234567890' }
   assert.deepEqual(copy(values, value), value)
   for (const lost of [{ a: Number.NaN }, { a: new Map([[1, 2]]) }, undefined])
     assert.throws(() => values.serialize(lost), TypeError)
+})
+
+test('JSON Schema names a field as it is spelled', () => {
+  const schema = { additionalProperties: { type: 'number' } }
+  const speeds = jsonSchema<unknown>(schemasInMemory(), 'speeds', schema)
+  assert.throws(() => speeds.serialize({ '~1 km/h': 'slow' }), /rejects '~1 km\/h'/)
 })

@@ -63,7 +63,7 @@ test(
     assert.deepEqual(scene.warnings, [])
     for (let i = 0; i < 3; i++) producer.add('a', 0, null, 'x', 0)
     producer.stop()
-    assert.equal(scene.warnings.filter(warning => /256 MB.*maxBufferedBytes/.test(warning)).length, 1)
+    assert.equal(scene.warnings.filter(warning => /256 MB.*producer\.ready/.test(warning)).length, 1)
   }),
 )
 

@@ -49,16 +49,37 @@ test(
 )
 
 test(
-  'a dead letter that is too large for the dead-letter topic is reported as dropped, and the share group continues',
+  'a job that keeps failing moves to a dead letter queue that its group gets later',
+  simulated(async scene => {
+    await scene.topicWith('jobs', 3)
+    let failures = 0
+    void new JobQueue(scene.cluster, { groupId: 'q', topics: ['jobs'] }).eachJob(({ offset }) => {
+      if (offset === 1) throw new Error(`failure ${++failures}`)
+    })
+    await scene.waitFor(() => failures > 10, 400_000)
+    await createLetters(scene)
+    await scene.admin.alterConfigs(group, {
+      ...keepLetters,
+      'errors.deadletterqueue.copy.record.enable': 'true',
+    })
+    await scene.sleep(120_000)
+    await finished(scene)
+    assert.deepEqual(await scene.values(letters.name), ['1'])
+  }),
+)
+
+test(
+  'a dead letter that is too large for the dead-letter topic waits, and is dropped only if the group gives up that topic',
   simulated(async scene => {
     await createLetters(scene, { 'max.message.bytes': '100' })
     await scene.admin.alterConfigs(group, keepLetters)
     await work(scene)
-    await finished(scene)
-    assert.match(
-      problems(scene),
-      /dlq.jobs refuses them with MESSAGE_TOO_LARGE. They are offsets 0 to 0 of jobs-0/,
-    )
+    await scene.sleep(60_000)
+    assert.match(problems(scene), /cannot write dead letters to dlq.jobs.*MESSAGE_TOO_LARGE/)
+    assert.equal(scene.brokers[0]!.broker!.metrics.shareGroups.dropped.size, 0)
+    await scene.admin.alterConfigs(group, { 'errors.deadletterqueue.topic.name': null })
+    await scene.sleep(15_000)
+    assert.match(problems(scene), /no longer has one. They are offsets 0 to 0 of jobs-0/)
     const [dropped] = scene.brokers[0]!.broker!.metrics.shareGroups.dropped.values()
     assert.deepEqual([dropped!.labels.reason, dropped!.count], ['dead_letter_failed', 1])
     await scene.sleep(301_000)
@@ -91,4 +112,17 @@ test(
     },
     { brokers: 2 },
   ),
+)
+
+test(
+  'dead letters wait for a dead-letter topic that does not exist yet',
+  simulated(async scene => {
+    await scene.admin.alterConfigs(group, keepLetters)
+    await work(scene)
+    await scene.sleep(60_000)
+    assert.match(problems(scene), /cannot write dead letters to dlq.jobs.*dlq.jobs does not exist/)
+    await createLetters(scene)
+    await scene.waitFor(() => problems(scene) === '')
+    assert.equal((await scene.read(letters.name)).length, 1)
+  }),
 )

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { test } from 'node:test'
-import { type Cluster, JobQueue, NonRetriableError, Producer } from '../../src/index.ts'
+import { json } from '../../src/formats/formats.ts'
+import { type Cluster, JobQueue, NonRetriableError, Producer, topic } from '../../src/index.ts'
 import { simulated } from '../simulated.ts'
 
-const queueOf = (cluster: Cluster) =>
-  new JobQueue(cluster, { groupId: 'q', topics: ['jobs'], startAt: 'earliest' })
+const queueOf = (cluster: Cluster) => new JobQueue(cluster, { groupId: 'q', topics: ['jobs'] })
 
 test(
   'a queue that starts at the end gets the first jobs of a topic that matches its pattern later',
@@ -14,6 +14,7 @@ test(
     const queue = new JobQueue(scene.connect({ metadataMaxAgeMs: 3_000 }), {
       groupId: 'q',
       topics: [/^jobs-/],
+      startAt: 'latest',
     })
     const done: string[] = []
     void queue.eachJob(({ topic, value }) => done.push(`${topic} ${value}`))
@@ -30,8 +31,9 @@ test(
 )
 
 test(
-  'a job that kills every worker becomes a dead letter',
+  'a job that kills every worker has its dead letter before the brokers drop it at their limit',
   simulated(async scene => {
+    await scene.admin.alterConfigs({ type: 'group', name: 'q' }, { 'share.delivery.count.limit': '5' })
     await Promise.all([scene.topicWith('jobs', 1), scene.topicWith('dead', 0)])
     for (let attempt = 1; attempt <= 5; attempt++) {
       assert.deepEqual(await scene.values('dead'), [])
@@ -103,6 +105,8 @@ test(
   'one failing job in 200 hardly slows a queue',
   simulated(async scene => {
     const count = 10_000
+    // One random stall of a sync would take as long as all jobs.
+    for (const { machine } of scene.brokers) machine.disk.faults.stallRate = 0
     await scene.topicWith('jobs', count)
     const timeWith = async (groupId: string, fails: boolean) => {
       const queue = new JobQueue(scene.cluster, { groupId, topics: ['jobs'], startAt: 'earliest' })
@@ -159,7 +163,8 @@ for (const { brokers, partitions, crashAfterMs } of [
         }
         startWorker()
         await scene.waitFor(() => crashes === 5 && done.size === 199, 300_000)
-        assert.deepEqual(await scene.values('dead'), ['50'])
+        await scene.sleep(60_000)
+        assert.deepEqual([crashes, await scene.values('dead')], [5, ['50']])
       },
       { brokers },
     ),
@@ -218,5 +223,23 @@ test(
     scene.warnings.length = 0
     await scene.sleep(60_000)
     assert.equal(scene.warnings.length, 2, scene.warnings.join('\n'))
+  }),
+)
+
+test(
+  'a job that cannot be decoded is kept for a worker that can, and lets the others pass',
+  simulated(async scene => {
+    await scene.topicWith('jobs', 0)
+    await new Producer(scene.cluster).send(
+      [...Array(30).fill('{'), '1'].map(value => ({ topic: 'jobs', value })),
+    )
+    const done: unknown[] = []
+    const typed = new JobQueue(scene.cluster, { groupId: 'q', topics: [topic('jobs', { value: json() })] })
+    void typed.eachJob(({ value }) => done.push(value))
+    await scene.sleep(120_000)
+    await typed.close()
+    assert.deepEqual([...done], [1])
+    void queueOf(scene.connect()).eachJob(({ value }) => done.push(`${value}`))
+    await scene.waitFor(() => done.length === 31, 120_000)
   }),
 )

@@ -44,7 +44,6 @@ export async function work(process: Process, cluster: Cluster, { loop, registryU
   const source = {
     groupId: names.group,
     topics: [topic(names.input, { value: format })],
-    startAt: 'earliest',
   } as const
   const options = { deadLetters: names.deadLetters, retryBackoffMs: 20, concurrency: chance.pick([1, 3, 10]) }
   const handle = async ({ value }: ReceivedRecord<unknown, string>) => {

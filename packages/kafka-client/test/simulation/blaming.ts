@@ -148,8 +148,7 @@ export async function blame(site: BrokerSite): Promise<number> {
 
   async function read(topic: string): Promise<ReceivedRecord[]> {
     const all: ReceivedRecord[] = []
-    for await (const records of readTopics(client, [{ topic }], { untilEnd: true, isReadCommitted: true }))
-      all.push(...records)
+    for await (const records of readTopics(client, [{ topic }], { untilEnd: true })) all.push(...records)
     return all
   }
   const textOf = ({ value }: ReceivedRecord) => /good \d+/.exec(`${value}`)![0]

@@ -40,7 +40,7 @@ export class HandledRecords {
 
   constructor(site: ClientSite) {
     const { chance } = site.world
-    this.startAt = chance.pick(['earliest', 'latest'])
+    this.startAt = chance.pick(['earliest', 'earliest', 'latest'])
     this.terms = chance.pick([
       { assignor: 'range' },
       { assignor: 'cooperative-sticky' },
@@ -126,9 +126,8 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
   await using consumer = new GroupConsumer(cluster, {
     ...terms,
     topics: names,
-    startAt,
+    ...(startAt === 'latest' && { startAt }),
     groupId: 'work',
-    isReadCommitted: true,
     commitIntervalMs,
     maxPollIntervalMs,
     sessionTimeoutMs: 2_000,
@@ -170,11 +169,11 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
   while (!process.isStopping) {
     const records = await poll(process, consumer)
     polledAtMs = site.world.nowMs
-    // Commits the records that were handled before this `poll`. It may wait for seconds, because a topic was
-    // deleted.
-    if (chance.happens(0.05)) await commit(process, consumer)
     for (const record of records) await handle(record)
+    // A commit may wait for seconds, because a topic was deleted.
+    if (chance.happens(0.05)) await commit(process, consumer)
   }
+  await commit(process, consumer)
   await consumer.close()
 }
 

@@ -17,7 +17,6 @@ export const copying: Program = async process => {
   await using consumer = new GroupConsumer(cluster, {
     groupId: copyingGroup,
     topics: [copiedTopic],
-    startAt: 'earliest',
     commitIntervalMs: 50,
     sessionTimeoutMs: 2_000,
     heartbeatMs: 300,

@@ -10,8 +10,9 @@ const groupId = 'crashing'
 const drainMs = 300_000
 
 /**
- * Some jobs kill each worker that runs them. Every job must be done, be a dead letter, or be reported as
- * dropped, and only one that was started may count as failed. Returns the number of jobs.
+ * Some jobs kill each worker that runs them. With a dead-letter topic, every job must be done or be a dead
+ * letter, and only one that was started may count as failed. Without one, the queue must keep the fatal jobs,
+ * and all others must be done. Returns the number of jobs.
  */
 export async function crash(site: BrokerSite): Promise<number> {
   const { world, cluster } = site
@@ -25,7 +26,7 @@ export async function crash(site: BrokerSite): Promise<number> {
 
   const working: Program = async process => {
     await using client = process.connect()
-    const queue = new JobQueue(client, { groupId, topics: [jobsTopic], startAt: 'earliest' })
+    const queue = new JobQueue(client, { groupId, topics: [jobsTopic] })
     void process.stopping.then(() => queue.close())
     await queue.eachJob(
       async ({ value, deliveries }) => {
@@ -84,6 +85,8 @@ export async function crash(site: BrokerSite): Promise<number> {
   await world.pass(1_500)
   await ended(site, workers)
 
+  const progress = await during(world, 'the lag is known', admin.listShareGroupOffsets(groupId))
+  const waiting = progress.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
   const letters = await during(world, 'the dead letters are read', lettersOf(client))
   const counts = cluster.brokers.flatMap(({ broker }) => [...broker!.metrics.shareGroups.dropped.values()])
   const dropped = counts.reduce((sum, { count }) => sum + count, 0)
@@ -91,7 +94,15 @@ export async function crash(site: BrokerSite): Promise<number> {
   const failed = names.filter(name => !done.has(name) || letters.has(name))
   const complain = (list: readonly string[], problem: string) =>
     list.length > 0 && site.problems.push(`jobs ${list} ${problem}`)
-  if (keeper !== 'nobody' || vanished.length > dropped) complain(vanished, 'have vanished')
+  if (keeper === 'nobody') {
+    if (dropped > 0 || waiting < vanished.length) complain(vanished, 'have vanished')
+    complain(
+      failed.filter(name => !fatal.has(name)),
+      'were held up by a fatal one',
+    )
+    return count
+  }
+  complain(vanished, 'have vanished')
   complain(
     failed.filter(name => !started.has(name)),
     'count as failed, but were never started',

@@ -41,7 +41,6 @@ export async function depend(site: BrokerSite): Promise<number> {
     const consumer = new GroupConsumer(cluster, {
       groupId: 'savers',
       topics: [topic],
-      startAt: 'earliest',
       maxRecords: chance.pick([1, 5, 500]),
       maxPollIntervalMs: 8_000,
       sessionTimeoutMs: 3_000,

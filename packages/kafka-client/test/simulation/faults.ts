@@ -37,16 +37,14 @@ const changes: Readonly<Record<string, (scene: Scene) => void>> = {
   'producer replaced': ({ rivals }) => rivals.find(({ isRunning }) => !isRunning)?.start(),
   'topic grown': scene => request(scene, grow),
   'leader moved': scene => request(scene, moveLeader),
+  'topic created again': scene => {
+    if (scene.site.era % 2 === 0) request(scene, recreate)
+  },
 }
 
 /** Events of seeds without faults. */
 const calmChanges: typeof changes = {
   ...changes,
-  // Brokers that are down during the deletion keep the group's offsets, as Apache's do. They would apply to
-  // the new topic.
-  'topic created again': scene => {
-    if (scene.site.era % 2 === 0) request(scene, recreate)
-  },
   'topic replaced': scene => request(scene, replaceTopic),
 }
 
@@ -75,8 +73,8 @@ async function recreate(site: ClientSite, admin: Cluster): Promise<void> {
   }
   await new Admin(admin).deleteTopics([fleetingTopic])
   await until(topic => topic === null)
-  // Offsets have no topic id before Kafka 4.1. So a member that has not noticed the deletion would commit its
-  // old one for the new topic.
+  // A commit names its topic without the id. So a member that has not noticed the deletion would commit its
+  // old offset for the new topic.
   await admin.pause(noticeMs)
   // There may be too few brokers for the replicas, so this repeats the attempt.
   while (!(await succeeds(new Admin(admin).createTopics([{ name: fleetingTopic, partitions: 1 }]))))

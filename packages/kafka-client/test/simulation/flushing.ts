@@ -91,7 +91,7 @@ export async function flush(site: BrokerSite): Promise<number> {
 
   const visible = new Set<string>()
   async function read(): Promise<void> {
-    for await (const records of readTopics(client, [{ topic }], { untilEnd: true, isReadCommitted: true }))
+    for await (const records of readTopics(client, [{ topic }], { untilEnd: true }))
       for (const { value } of records) visible.add(`${value}`)
   }
   await during(world, 'the records are read', read())

@@ -24,7 +24,6 @@ export class FollowedRecords {
     try {
       for await (const records of readTopics(cluster, [{ topic, last: Number.POSITIVE_INFINITY }], {
         signal,
-        isReadCommitted: true,
       }))
         for (const { partition, value } of records)
           partitions.set(partition, [...(partitions.get(partition) ?? []), `${value}`])

@@ -37,7 +37,6 @@ export async function lag(site: BrokerSite): Promise<number> {
     const consumer = new GroupConsumer(own, {
       groupId: 'nearby',
       topics: [topic],
-      startAt: 'earliest',
       rackId: `rack-${follower.id}`,
       onEvent: event => event.type === 'fetched' && event.partitions > 0 && sources.add(event.brokerId),
     })

@@ -64,12 +64,17 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   'changes the producer id of all partitions when it gives up a batch': {
     file: `${client}/producer/sender.ts`,
-    right: 'const batch = outbox.giveUp()',
-    wrong: `const batch = outbox.giveUp()
+    right: 'for (const batch of outbox.giveUp(hasExpired)) this.#settle(outbox, batch, error)',
+    wrong: `for (const batch of outbox.giveUp(hasExpired)) this.#settle(outbox, batch, error)
     if (this.#terms.transactionalId === null) {
       this.#identity = null
-      for (const others of this.#outboxes.values()) for (const other of others.values()) other.startOver(null)
+      this.#outboxes.startOver()
     }`,
+  },
+  'has more batches in flight than brokers remember': {
+    file: `${client}/producer/outbox.ts`,
+    right: 'export const maxInFlight = 5',
+    wrong: 'export const maxInFlight = 8',
   },
   'lets a fenced producer take its transactional id back': {
     file: `${client}/producer/transactional-producer.ts`,

@@ -31,11 +31,10 @@ function reading(seen: Seen): Program {
     const consumer = new GroupConsumer(forGroup, {
       groupId: 'survivors',
       topics: [chance.happens(0.3) ? /^recreated$/ : topic],
-      startAt: 'earliest',
       protocol: chance.pick(['classic', 'consumer'] as const),
       commits: chance.happens(0.7),
     })
-    const queue = new JobQueue(forQueue, { groupId: 'workers', topics: [topic], startAt: 'earliest' })
+    const queue = new JobQueue(forQueue, { groupId: 'workers', topics: [topic] })
     const stop = new AbortController()
     void process.stopping.then(() => Promise.all([stop.abort(), consumer.close(), queue.close()]))
     const follow = async () => {

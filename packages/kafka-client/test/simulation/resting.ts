@@ -25,9 +25,9 @@ const expiryMs = 5_000
 export async function rest(site: BrokerSite): Promise<number> {
   const { world, cluster } = site
   const { chance } = world
-  // By default, a group that is empty for a week loses its offsets, and rightly reads everything again.
+  // With a retention of a week, a group that is empty for longer loses its offsets, and rightly reads everything again.
   const keepsOffsets = chance.happens(0.5)
-  const settings = { ...promptExpiry, ...(keepsOffsets && { 'offsets.retention.minutes': 365 * 24 * 60 }) }
+  const settings = { ...promptExpiry, ...(!keepsOffsets && { 'offsets.retention.minutes': 7 * 24 * 60 }) }
   configure(site, () => Object.entries(settings).map(([key, value]) => `${key}=${value}`))
   await start(cluster)
   const client = new Process('writer', '10.0.5.1', site).connect()
@@ -44,7 +44,6 @@ export async function rest(site: BrokerSite): Promise<number> {
     const copies: string[] = []
     for await (const records of readTopics(client, [{ topic: copiesTopic }], {
       untilEnd: true,
-      isReadCommitted: true,
     }))
       copies.push(...records.map(({ value }) => `${value}`))
     return copies
@@ -81,7 +80,7 @@ export async function rest(site: BrokerSite): Promise<number> {
   return values.length
 }
 
-const source = { topics: [quietTopic], startAt: 'earliest' } as const
+const source = { topics: [quietTopic] } as const
 
 function consumerOf(
   process: Process,

@@ -21,6 +21,7 @@ import { flush, flushedTopic } from './flushing.ts'
 import { FollowedRecords } from './following.ts'
 import { lag, rackedTopic } from './lagging.ts'
 import { groupsWithPlainCommits, logsOf } from './logs.ts'
+import { pipeline, pipelinedTopic } from './pipelining.ts'
 import { narrowTopic, producing, SentRecords } from './producing.ts'
 import { recreate, recreatedTopic } from './recreating.ts'
 import { quietTopic, rest } from './resting.ts'
@@ -51,6 +52,7 @@ const blamed = { topic: blamedTopic, run: blame }
 /** Scenes with programs and faults of their own, by the remainder of the seed divided by 20. */
 const specials: Readonly<Record<number, { topic: string; run(site: BrokerSite): Promise<number> }>> = {
   3: { topic: quietTopic, run: rest },
+  4: { topic: pipelinedTopic, run: pipeline },
   7: { topic: jobsTopic, run: crash },
   8: unclean,
   10: { topic: recreatedTopic, run: recreate },
@@ -67,8 +69,8 @@ const specials: Readonly<Record<number, { topic: string; run(site: BrokerSite): 
  * while members start and stop, topics grow and, in most seeds, random faults occur. Then all faults end, and
  * the logs and the handled records are checked. Every tenth seed has unclean elections instead, which lose
  * acknowledged records. One in twenty each has crashing jobs, a lagging preferred replica, a recreated
- * cluster, long outages of a handler's database, bursts of records that nobody awaits, or quiet weeks. One in
- * ten has a worker that is refused and stopped.
+ * cluster, long outages of a handler's database, bursts of records that nobody awaits, several batches in
+ * flight, or quiet weeks. One in ten has a worker that is refused and stopped.
  */
 export async function live(seed: number): Promise<Outcome> {
   const world = new World(seed, ageOf(seed))

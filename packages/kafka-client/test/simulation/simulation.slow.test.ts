@@ -17,6 +17,10 @@ test('long outages of a database turn no good record into a dead letter', async 
   assert.ok((await live(19)).events.has('database down'))
 })
 
+test('a job that kills every worker is kept, and does not hold up the jobs behind it', async () => {
+  for (const seed of [1013995307, 1013995367]) assert.ok((await live(seed)).events.has('job crashed'))
+})
+
 test('the same seed always gives the same history', async () => {
   assert.deepEqual(await live(4), await live(4))
 })

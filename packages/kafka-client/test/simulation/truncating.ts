@@ -20,7 +20,6 @@ function reading({ byGroup, byReader }: Seen): Program {
     const consumer = new GroupConsumer(cluster, {
       groupId: 'survivors',
       topics: [uncleanTopic],
-      startAt: 'earliest',
       commitIntervalMs: 100,
       ...{
         sessionTimeoutMs: 2_000,

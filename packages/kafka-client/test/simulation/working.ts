@@ -26,7 +26,7 @@ function working({ begun, finished }: Ledger): Program {
     const { site } = process
     const { chance } = site.world
     await using cluster = process.connect()
-    const queue = new JobQueue(cluster, { groupId: 'workers', topics: [topic], startAt: 'earliest' })
+    const queue = new JobQueue(cluster, { groupId: 'workers', topics: [topic] })
     void process.stopping.then(() => queue.close())
     await queue.eachJob(
       async ({ value }) => {

@@ -20,7 +20,7 @@ export function compress(type: number, records: Buffer, level?: number): Buffer 
     case 3:
       return lz4().compressFrameSync(records)
     case 4:
-      if (level === undefined) return zstdOfSmallBatch(records) ?? zlib.zstdCompressSync(records)
+      if (level === undefined) return zstdOfSmallBatch(records) ?? zstdOfLargeBatch(records)
       return zlib.zstdCompressSync(records, { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } })
     default:
       throw new RangeError(`compression type ${type} does not exist`)
@@ -28,7 +28,7 @@ export function compress(type: number, records: Buffer, level?: number): Buffer 
 }
 
 /** A larger batch amortizes its own context, and would leave the shared one large. */
-const maxSmallBytes = 256 * 1024
+const maxSmallBytes = 128 * 1024
 /** More than the headers with which zstd stores a small batch that does not compress. */
 const zstdOverheadBytes = 128
 
@@ -42,6 +42,14 @@ function zstdOfSmallBatch(records: Buffer): Buffer | null {
     needsReset: false,
   })
   return encodeZstd(records, Buffer.allocUnsafe(records.length + zstdOverheadBytes))
+}
+
+/**
+ * The default level looks for matches of five bytes, but for matches of four in inputs between 128 and 256 KB. That
+ * takes up to half as long again, and makes text no smaller.
+ */
+function zstdOfLargeBatch(records: Buffer): Buffer {
+  return zlib.zstdCompressSync(records, { params: { [zlib.constants.ZSTD_c_minMatch]: 5 } })
 }
 
 /**

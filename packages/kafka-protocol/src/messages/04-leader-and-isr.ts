@@ -55,6 +55,11 @@ export const leaderAndIsr = api(
       {
         topicId: uuid({ since: 5 }),
         partitionErrors: array(partitionResult, { since: 5 }),
+        /** Vivarium's addition: how far the logs of the partitions without a leader reach. */
+        logEnds: array(
+          { partitionIndex: int32(), endOffset: int64(), lastEpoch: int32() },
+          { since: 5, tag: 20_000, taggedSince: 5 },
+        ),
       },
       { since: 5 },
     ),

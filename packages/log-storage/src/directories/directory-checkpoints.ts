@@ -5,6 +5,7 @@ import { readCheckpoint, writeCheckpoint } from '../checkpoint-file.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { KnownState } from '../recovery/log-recovery.ts'
 import type { WorkQueue } from '../work-queue.ts'
+import { highWatermarksFile, markLine, recoveryPointsFile } from './run-mark.ts'
 
 /**
  * The checkpoint files, each of which holds one offset per log. For a log that failed to open, `kept` returns
@@ -12,7 +13,7 @@ import type { WorkQueue } from '../work-queue.ts'
  */
 const checkpoints = {
   recoveryPoints: {
-    file: 'recovery-point-offset-checkpoint',
+    file: recoveryPointsFile,
     offsetOf: (log: PartitionLog) => log.recoveryPoint,
     // Always write an entry for a log that failed to open. Without an entry, the next startup would recover
     // the whole log and truncate it at the corruption. Only an operator may decide to discard those records.
@@ -24,7 +25,7 @@ const checkpoints = {
     kept: (known: KnownState) => known.logStartOffset,
   },
   highWatermarks: {
-    file: 'replication-offset-checkpoint',
+    file: highWatermarksFile,
     offsetOf: (log: PartitionLog) => log.highWatermarkToCheckpoint,
     kept: (known: KnownState) => known.highWatermark,
   },
@@ -79,6 +80,10 @@ export class DirectoryCheckpoints {
   readonly #next = new Map<CheckpointName, Promise<void>>()
   /** Removed logs that a file may still list. */
   readonly #outdated = new Map(names.map(name => [name, new Set<string>()]))
+  /** Whether every log of this run has synced its records before acknowledging them (`run-mark.ts`). */
+  #isSynced = true
+  #hasBegunRun = false
+  #marking: Promise<void> | null = null
 
   constructor(disk: Disk, path: string, logs: CheckpointedLogs, queue: WorkQueue) {
     this.#disk = disk
@@ -99,6 +104,31 @@ export class DirectoryCheckpoints {
     return saved
   }
 
+  /** Marks the directory as used by this run. Call this once all logs are open, and before any append. */
+  async beginRun(): Promise<void> {
+    this.#hasBegunRun = true
+    await Promise.all([this.save('recoveryPoints'), this.save('highWatermarks')])
+  }
+
+  /** The write of the mark that `noteUnsyncedLog` has begun; null if none is running. */
+  get marking(): Promise<void> | null {
+    return this.#marking
+  }
+
+  /**
+   * Records that a log acknowledges records without syncing them. The log must go on syncing until the returned
+   * promise resolves. Returns null if it need not wait.
+   */
+  noteUnsyncedLog(): Promise<void> | null {
+    if (!this.#isSynced) return this.#marking
+    this.#isSynced = false
+    if (this.#hasBegunRun)
+      this.#marking = this.save('recoveryPoints').then(() => {
+        this.#marking = null
+      })
+    return this.#marking
+  }
+
   async saveAll(): Promise<void> {
     await Promise.all(names.map(name => this.save(name)))
   }
@@ -109,6 +139,8 @@ export class DirectoryCheckpoints {
     const lines = [...open, ...arriving].map(([key, log]) => [key, offsetOf(log)])
     for (const [key, known] of damaged) lines.push([key, kept(known)])
     if (name === 'startOffsets') lines.push([checksumTopic, 0, checksumOf(lines)])
+    if (name === 'recoveryPoints' || name === 'highWatermarks')
+      lines.push(markLine({ isSynced: this.#isSynced }))
     const outdated = this.#outdated.get(name)!
     const left = [...outdated]
     await writeCheckpoint(this.#disk, join(this.#path, file), lines)

@@ -46,7 +46,7 @@ export async function checkOwner(
     throw new LogDirectoryError(
       path,
       `it belongs to cluster ${owner.clusterId}, but the ensemble in zookeeper.connect holds cluster ${clusterId}`,
-      'if ZooKeeper has lost its data, mount its volumes again or restore its dataDir from a backup; otherwise check zookeeper.connect. Do not delete meta.properties: the topics are defined only in ZooKeeper',
+      'check zookeeper.connect. If ZooKeeper has lost its data, mount its volumes again, or start it from a server that has survived. If none has, restore a whole backup into a new cluster with vivarium restore. An older copy of ZooKeeper beside these logs is the last resort, because it brings back old leader epochs and retention settings. Do not delete meta.properties: the topics are defined only in ZooKeeper',
     )
   }
 }

@@ -47,7 +47,7 @@ export type KeepCircumstances = Pick<KeptLog, 'reason' | 'isUnconfirmed'>
 
 /**
  * The name of the state file for each kind of kept log. Unassigned replicas need a different name, because
- * release 0.1 erases any directory with a `kept.json` whose topic is not in ZooKeeper.
+ * `kept.json` says that the topic was deleted.
  */
 const stateFiles = { deleted: 'kept.json', unassigned: 'unassigned.json' } as const
 const reasons = Object.keys(stateFiles) as KeepReason[]

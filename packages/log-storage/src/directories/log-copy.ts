@@ -68,6 +68,7 @@ export class LogCopy {
       const sizeBytes = await this.#copy(files.path(ending), this.#pathOf(info, ending), maxBytes)
       if (ending === 'log' && sizeBytes !== maxBytes) return false
     }
+    await this.#disk.setModified?.(this.#pathOf(info, 'log'), info.changedMs)
     return true
   }
 

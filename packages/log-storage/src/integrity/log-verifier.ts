@@ -14,7 +14,6 @@
  * - Damage belongs to a segment object, and is forgotten when that segment is replaced or removed.
  */
 import { BatchCursor, CorruptBatchError } from '@vivarium/kafka-protocol'
-import { background } from '@vivarium/platform'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { AppendableLog, LogInternals } from '../appendable-log.ts'
 import { readSnapshot } from '../producers/producer-snapshots.ts'
@@ -26,8 +25,6 @@ import type { SegmentInfo } from '../segments/segment-info.ts'
 import { IndexAudit } from './index-audit.ts'
 import { indexedEnd, readAt, scanValid } from './raw-segment.ts'
 import { fitsEpoch, isFlawed, type OffsetRange, type SegmentPart, Survey } from './survey.ts'
-
-const maxSkewMs = 60_000
 
 /**
  * Describes why a segment must be rewritten. If all `parts` are intact, the damage is in an index or a
@@ -216,22 +213,10 @@ export class LogVerifier {
     return this.isDamaged
   }
 
-  /**
-   * Whether retention may delete the expired segments now. A damaged time index could make recent records
-   * look old. If a segment's newest timestamp disagrees with its file's modification time, the segment is
-   * therefore verified first, and `retry` is called afterwards.
-   */
-  mayExpire(expired: readonly Expiry[], retry: () => void): boolean {
-    const old = expired.find(({ reason }) => reason === 'retention.ms')?.segments ?? []
+  /** Whether retention may delete the expired segments now. Deletion by time waits for a running repair. */
+  mayExpire(expired: readonly Expiry[]): boolean {
     if (this.#internals.context.scrubbing === undefined || this.#log.reserve?.isFull) return true
-    const odd = old.filter(
-      info => this.unverified.has(info) && Math.abs(info.changedMs - info.newestMs) > maxSkewMs,
-    )
-    if (odd.length > 0)
-      background(this.findsDamage(odd).then(retry), error =>
-        this.#internals.context.log.error(`Cannot verify ${this.#log.name}`, error),
-      )
-    return odd.length === 0 && !(old.length > 0 && this.isBeingRepaired)
+    return !(this.isBeingRepaired && expired.some(({ reason }) => reason === 'retention.ms'))
   }
 
   /** Verifies a segment at full speed. Concurrent callers share the work. */

@@ -89,16 +89,17 @@ export class Salvage {
   async open(
     offset: number,
     next: number | null,
-    known: { epochs: LeaderEpochs; isCompacted: boolean; nowMs: number },
+    known: { epochs: LeaderEpochs; isCompacted: boolean },
   ): Promise<SegmentFiles | null> {
-    const files = new SegmentFiles(this.#location, new SegmentInfo(offset, known.nowMs), { isNew: false })
-    const { sizeBytes } = (await this.#location.disk.stat(files.path('log')))!
+    const { disk, folder } = this.#location
+    const { sizeBytes, modifiedMs } = (await disk.stat(join(folder, `${offsetName(offset)}.log`)))!
+    const files = new SegmentFiles(this.#location, new SegmentInfo(offset, modifiedMs), { isNew: false })
     const survey = new Survey({
       offset,
       nextOffset: next ?? Number.POSITIVE_INFINITY,
       sizeBytes,
       isCompacted: known.isCompacted,
-      provenOffset: next === null ? this.provenEnd : await indexedEnd(this.#location.disk, files),
+      provenOffset: next === null ? this.provenEnd : await indexedEnd(disk, files),
       epochOf: at => (at < this.#safeOffset ? known.epochs.epochOf(at) : -1),
     })
     await scanValid(files, sizeBytes, (batch, position) => survey.add(batch, position))
@@ -112,6 +113,7 @@ export class Salvage {
     const last = parts.at(-1)
     if (last === undefined || !parts.some(isFlawed)) return files.close().then(() => null)
     await files.raw.file.use(file => file.truncate(last.end).then(() => file.sync()))
+    await disk.setModified?.(files.path('log'), modifiedMs)
     files.raw.batches.endAt(last.end, last.nextOffset)
     Object.assign(files.info, { sizeBytes: last.end, nextOffset: last.nextOffset, isSettled: true })
     this.damaged.set(files.info, parts)

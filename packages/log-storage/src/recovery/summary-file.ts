@@ -4,7 +4,7 @@ import type { Disk } from '@vivarium/platform'
 import type { FolderContents } from '../segments/segment-files.ts'
 import type { LogSummary } from './log-summary.ts'
 
-/** Apache's brokers and earlier releases ignore it. A release with another format must use another name. */
+/** Apache's brokers ignore it. A release with another format must use another name. */
 const fileName = '.log-summaries'
 
 /**

@@ -103,10 +103,12 @@ export class SegmentFile {
     })
   }
 
-  /** Truncates the preallocated space. */
-  async trim(sizeBytes: number): Promise<void> {
-    if (this.#hasSpareBytes) await this.use(file => file.truncate(sizeBytes))
+  /** Truncates the preallocated space. Resolves to false if there is none. */
+  async trim(sizeBytes: number): Promise<boolean> {
+    if (!this.#hasSpareBytes) return false
+    await this.use(file => file.truncate(sizeBytes))
     this.#hasSpareBytes = false
+    return true
   }
 
   // ---- opening and closing --------------------------------------------------------------------------------

@@ -19,7 +19,10 @@ export class SegmentInfo {
    * modification time.
    */
   readonly createdMs: number
-  /** Time of the last append. */
+  /**
+   * Time of the last append. It is stored as the modification time of the `.log` file, so everything else
+   * that writes to that file, or replaces it, must restore the time.
+   */
   changedMs: number
   /** The offset after the last batch. */
   nextOffset: number
@@ -62,12 +65,17 @@ export class SegmentInfo {
     this.nextOffset = lastOffset + 1
   }
 
-  /**
-   * The timestamp that retention uses: the largest record timestamp or, if the records have no timestamps,
-   * the time of the segment's last change.
-   */
+  /** The largest record timestamp or, if the records have no timestamps, the time of the last append. */
   get newestMs(): number {
     return this.largestTimestampMs >= 0 ? this.largestTimestampMs : this.changedMs
+  }
+
+  /**
+   * The time from which retention counts. It is never before the last append, so that records with old
+   * timestamps, such as imported or restored ones, stay for the whole retention.
+   */
+  get retainedSinceMs(): number {
+    return Math.max(this.largestTimestampMs, this.changedMs)
   }
 
   /** The time from which `max.compaction.lag.ms` counts: that of the first batch. */

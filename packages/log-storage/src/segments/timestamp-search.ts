@@ -17,7 +17,7 @@ export function* timestampsFrom(batch: BatchCursor, fromOffset: number): Generat
     for (const { offset, timestampMs } of decodeRecords(batch.buffer.subarray(batch.start, batch.position)))
       if (offset >= fromOffset) yield { offset, timestampMs }
   } catch (error) {
-    // Earlier releases accepted any batch with a valid checksum, even if its records were malformed. Skip
+    // An existing log may hold a batch with a valid checksum whose records are malformed. Skip
     // such records, because no consumer can start reading there.
     if (!(error instanceof MalformedBytesError)) throw error
   }

@@ -60,11 +60,12 @@ class Workload {
     if (seed % 4 === 3) this.#machine.machine.disk.followWindows()
     this.#isCompacted = this.#chance.happens(0.4)
     this.#machine.maxOpenFiles = this.#chance.pick([1, 3, Number.POSITIVE_INFINITY])
+    this.#machine.journalBytes = this.#chance.pick([0, 2_000, 8_000, 1_000_000])
     this.#expected = new ExpectedLog(this.#isCompacted)
     this.#config = {
       segmentBytes: this.#chance.between(300, 2500),
       indexIntervalBytes: this.#chance.pick([0, 100, 400]),
-      flushMessages: this.#chance.pick([1, 10, Number.MAX_SAFE_INTEGER]),
+      flushMessages: this.#chance.pick([1, 1, 1, 10, Number.MAX_SAFE_INTEGER]),
       retentionBytes: this.#chance.pick([-1, 3000]),
       cleanupPolicy: this.#isCompacted ? ['compact', 'delete'] : ['delete'],
       minCleanableDirtyRatio: 0,

@@ -23,6 +23,7 @@ import type { MonitorConfig } from '../config.ts'
 import type { AlertRecord, Silence } from '../records.ts'
 import { RuleClock } from '../rule-clock.ts'
 import { type EngineState, RuleEngine, type Sample } from '../rules/engine.ts'
+import type { RaisedRecord } from '../rules/raised-alerts.ts'
 import { type OwnHealth, sampleTimes, type View } from '../rules/view.ts'
 import { annotator } from './annotate.ts'
 import { backdateAbsences, Claims, type ClaimsState, type Handover, inOwnTime } from './handover.ts'
@@ -57,6 +58,8 @@ const evaluateMs = 1_000
 const freshMs = 20_000
 /** Maximum time for which a notification waits for the disk. */
 const saveTimeoutMs = 1_000
+/** Expired alerts of programs are logged at most this often. */
+const lateWarningMs = 60_000
 
 /** Connects the rule engine, the grouping into incidents, and the receivers. */
 export class Alerter {
@@ -84,6 +87,7 @@ export class Alerter {
   /** Serializes the delivery of notifications to the receivers. */
   #sending: Promise<void> = Promise.resolve()
   #evaluatedMs = 0
+  #nextLateWarningMs = 0
   #isDirty = false
 
   constructor(config: MonitorConfig, world: OutboxWorld, events: AlerterEvents, saved: AlerterState | null) {
@@ -105,8 +109,10 @@ export class Alerter {
     this.#claims = new Claims(saved?.claims)
     this.#isPaired = config.pair !== undefined
     this.#isActive = !this.#isPaired
-    this.notifier = new Notifier(config, world, saved?.silences ?? [])
-    // Earlier releases sent each alert separately.
+    this.notifier = new Notifier(config, world, saved?.silences ?? [], alert =>
+      this.#incidents.successorsOf(alert),
+    )
+    // In a state without incidents, each alert has been sent separately.
     if (saved?.incidents === undefined) this.#incidents.adopt(this.#engine.firing, this.view.nowMs)
   }
 
@@ -221,6 +227,19 @@ export class Alerter {
     return true
   }
 
+  /** Passes the alerts of users' programs to the rules. */
+  raise(records: readonly RaisedRecord[]): void {
+    this.#advance()
+    this.#isDirty = true
+    const late = this.#engine.raise(records).at(-1)
+    if (late === undefined || !('alert' in late) || this.view.nowMs < this.#nextLateWarningMs) return
+    this.#nextLateWarningMs = this.view.nowMs + lateWarningMs
+    const ageSeconds = Math.round((this.view.wallMs - late.timestampMs) / 1000)
+    this.#world.log.warn(
+      `A program's alert ${late.alert.name} had expired when it arrived, ${ageSeconds} s after its timestamp. If it does not come from a backlog, raise its expiresInSeconds`,
+    )
+  }
+
   /** Adopts the open alerts in the topic that this monitor does not know, because it has lost its state. */
   adopt(reported: readonly AlertRecord[]): void {
     this.#advance()
@@ -253,7 +272,12 @@ export class Alerter {
     if (!this.#isActive) return notifier.receivers.deliver()
     const transitions = this.#engine.evaluate()
     if (transitions === null) return
-    const notifications = this.#incidents.update(this.#engine.alerts, view, notifier.isSilenced)
+    const notifications = this.#incidents.update(
+      this.#engine.alerts,
+      view,
+      notifier.isSilenced,
+      notifier.isAcknowledged,
+    )
     if (transitions.length > 0) this.#events.transitions(transitions)
     if (transitions.length > 0 || notifications.length > 0) this.#notify(notifications)
     notifier.receivers.deliver()

@@ -101,8 +101,8 @@ export class Outbox {
   }
 
   /**
-   * Loads the undelivered alerts of the previous run. If the outbox's file is missing, reads `earlierPath`,
-   * where earlier releases stored the alerts. If neither file exists, the receiver is new, and is sent all
+   * Loads the undelivered alerts of the previous run. If the outbox's file is missing, reads `earlierPath`
+   * instead. If neither file exists, the receiver is new, and is sent all
    * alerts that `notified` returns. A loaded alert is dropped if it is no longer firing and has no queued
    * resolution, because nothing would ever resolve that alert.
    *

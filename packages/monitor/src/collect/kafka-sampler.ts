@@ -53,8 +53,9 @@ export class KafkaSampler {
   readonly #groups: GroupScraper
   #last: BrokersRecord | null = null
   #dueMs = 0
-  /** The lag of each group; null before the first sample. */
-  #lags: Map<string, number> | null = null
+  /** The lag of each group in its latest sample. */
+  readonly #lags = new Map<string, { lag: number; unknown: number }>()
+  #isTotalLagKnown = false
   #groupsProblem: string | null = null
 
   constructor(config: MonitorConfig, world: CollectorWorld, earlier: Pick<View, 'brokers' | 'groups'>) {
@@ -166,7 +167,7 @@ export class KafkaSampler {
       ...this.#services.statuses,
       ...(this.#quorum.status && { quorum: this.#quorum.status }),
       ...(this.canary && { canary: this.canary.availability.check(clock.monotonicMs()) }),
-      ...(this.#lags && { lag: this.#lags.values().reduce((sum, lag) => sum + lag, 0) }),
+      ...this.#totalLag(),
     }
     // Take the controller from the quorum's state, which is sampled separately and may be newer than the
     // sample of the brokers.
@@ -178,6 +179,13 @@ export class KafkaSampler {
       }))
     emit({ kind: 'brokers', record }, startedMs, scraped !== null)
     return brokerProbeMs
+  }
+
+  #totalLag(): Pick<BrokersRecord, 'lag' | 'unknownLag'> {
+    if (!this.#isTotalLagKnown) return {}
+    const lag = this.#lags.values().reduce((sum, group) => sum + group.lag, 0)
+    const unknownLag = this.#lags.values().reduce((sum, group) => sum + group.unknown, 0)
+    return { lag, ...(unknownLag > 0 && { unknownLag }) }
   }
 
   async probeQuorum(): Promise<number> {
@@ -203,13 +211,13 @@ export class KafkaSampler {
 
   async sampleGroups(startedMs: number, emit: Emit): Promise<number> {
     try {
-      const { groups, deleted } = await this.#groups.scrape()
+      const { groups, deleted, isPartial } = await this.#groups.scrape()
       this.#groupsProblem = null
-      this.#lags ??= new Map()
+      this.#isTotalLagKnown = !isPartial
       this.#lossyTopics = groups.flatMap(({ lost, unconfirmed }) => lost?.topics ?? unconfirmed ?? [])
       this.#troubledReads = groups.flatMap(troubledReads)
       for (const record of groups) {
-        this.#lags.set(record.group, record.lag)
+        this.#lags.set(record.group, { lag: record.lag, unknown: record.unknown ?? 0 })
         emit({ kind: 'group', id: record.group, record }, startedMs)
       }
       for (const id of deleted) {
@@ -219,6 +227,7 @@ export class KafkaSampler {
       return groupScrapeMs * Math.max(1, Math.ceil((groups.length * msPerGroup) / groupScrapeMs))
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
+      this.#isTotalLagKnown = false
       this.#groupsProblem = `Consumer groups cannot be sampled: ${error.message}`
       return groupScrapeMs
     }

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
+import { ChannelClient, parseChannelAddress, serveChannel } from '@vivarium/log-feed'
 import { background, ConfigError, type Listener, sleep } from '@vivarium/platform'
-import { ChannelClient, parseChannelAddress, serveChannel } from '@vivarium/platform/internal'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { MonitorConfig } from '../config.ts'
 import type { Silence } from '../records.ts'

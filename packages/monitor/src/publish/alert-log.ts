@@ -1,6 +1,7 @@
 import type { Clock, Log } from '@vivarium/platform'
-import { type AlertRecord, topics } from '../records.ts'
+import type { AlertRecord } from '../records.ts'
 import { resolutionOf } from '../rules/lifecycle.ts'
+import { topics } from '../topic-names.ts'
 import { type Connection, type Outgoing, objectIn } from './connection.ts'
 import { RecordBuffer } from './record-buffer.ts'
 

@@ -19,7 +19,8 @@
 import { Fifo } from '@vivarium/platform'
 import type { Position } from '../collect/log-files/log-follower.ts'
 import type { Run } from '../collect/log-files/log-relay.ts'
-import { type DeadLetter, type LogRecord, topics } from '../records.ts'
+import type { DeadLetter, LogRecord } from '../records.ts'
+import { topics } from '../topic-names.ts'
 import type { Outgoing, Sendable } from './connection.ts'
 
 /** A record with its value as text. */

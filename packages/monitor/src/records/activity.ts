@@ -1,6 +1,6 @@
 /**
- * The activity of a ZooKeeper ensemble. These lists name paths, sessions and clients, so the monitor neither
- * publishes nor serves them: an alert names only its culprit.
+ * The activity of a ZooKeeper ensemble. These lists name paths, sessions and clients, so the monitor publishes
+ * only the counts of each address, and an alert names only its culprit.
  */
 import { z } from 'zod'
 
@@ -40,7 +40,6 @@ export const activityReport = z.object({
   subtrees: list({ path: name, znodes: z.number(), bytes: z.number(), growth: z.number() }),
   /**
    * Estimates of the existing znodes below a path that one client has created. No znode counts in two rows.
-   * Servers of earlier releases count deleted znodes, too, and send neither `children` nor `bytes`.
    */
   creators: list({
     path: name,

@@ -1,11 +1,9 @@
-/** The state of one broker within a sample of the cluster. */
+/** The state of one broker within a sample of the cluster. Any optional field may be missing in a stored record. */
+import type { BrokerSample } from '@vivarium/kafka-client/monitoring'
 
-export interface BrokerStatus {
-  id: number
+export interface BrokerStatus extends BrokerSample {
   /** `host:port`; null if the broker has been down since the monitor first asked. */
   address: string | null
-  /** Whether the broker responds and is registered in the cluster. */
-  isUp: boolean
   /** Why it counts as down. */
   error?: string
   /**
@@ -27,27 +25,17 @@ export interface BrokerStatus {
   isController: boolean
   /**
    * A counter of the records written to partitions led by this broker. Only differences between samples are
-   * meaningful. Absent in records from earlier releases.
+   * meaningful.
    */
   written?: number
   /** The end-to-end latency through a partition that this broker leads. Absent unless `canary` is enabled. */
   canaryMs?: number
-  /** Partitions that it leads, and partitions that it has a replica of. */
-  leads: number
-  holds: number
-  /** The log directory with the least free space; null if the broker does not report it. */
-  disk: { totalBytes: number; freeBytes: number } | null
   /**
    * The total size of the broker's replicas when `traffic` was last sampled. Missing if the broker does not
-   * report it, and in records of earlier releases.
+   * report it.
    */
   sizeBytes?: number
-  /**
-   * 99th percentile of the total time of recent produce requests; null if the broker's metrics cannot be
-   * read.
-   */
-  produceMs: number | null
-  /** 99th percentile of the local time of recent consumer fetches. Missing in records of earlier releases. */
+  /** 99th percentile of the local time of recent consumer fetches. */
   fetchMs?: number
   /** 99th percentile of the request queue time of recent produce and fetch requests. */
   queuedMs?: number
@@ -91,7 +79,7 @@ export interface BrokerStatus {
   remote?: RemoteStorage
   /** Log directories that the broker has taken offline. */
   offlineLogDirs: number
-  /** Missing if the broker's metrics cannot be read, and in records of earlier releases. */
+  /** Missing if the broker's metrics cannot be read. */
   counters?: BrokerCounters
   /** The faults that the broker reports about itself. Absent if there are no faults. */
   faults?: BrokerFault[]
@@ -100,6 +88,7 @@ export interface BrokerStatus {
 export type FaultKind =
   | 'hanging-transaction'
   | 'dead-letters-failing'
+  | 'job-failing'
   | 'disk-full'
   | 'disk-hung'
   | 'task-failed'

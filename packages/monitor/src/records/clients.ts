@@ -141,6 +141,8 @@ export interface GroupLosses {
         hasEnded?: true | undefined
       }
     | undefined
+  /** The jobs that a share group has dropped without a dead letter. `ts` is when the monitor noticed the latest. */
+  dropped?: { records: number; topics: string[]; ts: number } | undefined
   /** The topics of a first loss that the next sample has to confirm. */
   unconfirmed?: string[] | undefined
   /**

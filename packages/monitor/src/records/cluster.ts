@@ -1,4 +1,5 @@
-/** The samples of a Kafka cluster. */
+/** The samples of a Kafka cluster. Any optional field may be missing in a stored record. */
+import type { KafkaMetricsRecord, Trouble } from '@vivarium/kafka-client/monitoring'
 import type { BrokerStatus } from './broker.ts'
 import type { ClientExperience } from './clients.ts'
 
@@ -20,43 +21,21 @@ export interface QuorumStatus {
 }
 
 /** One sample of the brokers. Topic `kafka-metrics`, key: the cluster's name. */
-export interface BrokersRecord extends ClientExperience {
-  ts: number
-  cluster: string
-  /** Every broker that is up or has replicas. */
+export interface BrokersRecord extends KafkaMetricsRecord, ClientExperience {
   brokers: BrokerStatus[]
   /** Set if brokers that use ZooKeeper respond, but name no controller, as an isolated broker does. */
   namesNoController?: true
   /** The state of the controller quorum. Present only for KRaft clusters. */
   quorum?: QuorumStatus
-  /**
-   * The total lag of all consumer groups. Absent until the groups have been sampled, and in records from
-   * earlier releases.
-   */
+  /** The total lag of all consumer groups. Absent while that of any group cannot be sampled. */
   lag?: number
-  topics: number
-  /**
-   * How many of `topics` belong to the brokers, the monitor, the registry or the dashboard. Missing in
-   * records of earlier releases.
-   */
+  /** The sum of the groups' `unknown` records, which are not in `lag`. Absent if there are none. */
+  unknownLag?: number
+  /** How many of `topics` belong to the brokers, the monitor, the registry or the dashboard. */
   systemTopics?: number
-  partitions: number
-  /**
-   * Records written to all partitions. Only its increase is meaningful: after a restart, the monitor counts
-   * from a different base.
-   */
-  written: number
-  /**
-   * This field and the next two list unhealthy partitions as `topic-partition`. All of them are counted, but
-   * only the first 20 are named. A replica on a broker that is down counts as neither leader nor in sync,
-   * even if the metadata still says so.
-   */
-  offline: Trouble
-  underReplicated: Trouble
-  underMinIsr: Trouble
   /**
    * Partitions that have records above the high watermark, and whose high watermark has not advanced for ten
-   * seconds. Missing in records of earlier releases.
+   * seconds.
    */
   stalled?: Trouble
   /**
@@ -76,19 +55,16 @@ export interface BrokersRecord extends ClientExperience {
   error?: string
   /** Partitions whose preferred replica is up but is not the leader. */
   notPreferred: number
-  /**
-   * Partitions with a replication factor of 1, although there are enough brokers for more. Missing in records
-   * of earlier releases.
-   */
+  /** Partitions with a replication factor of 1, although there are enough brokers for more. */
   singleCopy?: Trouble
   /**
    * Replicated partitions whose `min.insync.replicas` is at least their replication factor, although the
-   * cluster has enough brokers for more replicas. Missing in records of earlier releases.
+   * cluster has enough brokers for more replicas.
    */
   needAll?: Trouble
   /**
    * Topics that have had no new records for ten minutes, although they received records at this time of day
-   * on each of the last six days. Missing in records of earlier releases.
+   * on each of the last six days.
    */
   silentTopics?: Trouble
   /**
@@ -96,6 +72,8 @@ export interface BrokersRecord extends ClientExperience {
    * records do. The more topics have traffic, the less often the traffic is sampled.
    */
   traffic?: TrafficSample
+  /** The topics that have received a dead letter within a day, with the time and the original topic of the latest. */
+  deadLetters?: { topic: string; source: string; ts: number }[]
   scrapeMs: number
 }
 
@@ -122,9 +100,4 @@ export interface TopicCounters {
   acknowledgeSeconds: number
   /** Size of one replica of each partition; null if a broker does not report it. */
   sizeBytes: number | null
-}
-
-export interface Trouble {
-  count: number
-  names: string[]
 }

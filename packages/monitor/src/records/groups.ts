@@ -1,4 +1,5 @@
-/** The samples of consumer groups and share groups. */
+/** The samples of consumer groups and share groups. Any optional field may be missing in a stored record. */
+import type { ConsumerLagRecord } from '@vivarium/kafka-client/monitoring'
 import type { GroupLosses } from './clients.ts'
 
 /**
@@ -11,31 +12,13 @@ export type GroupVerdict = 'keeping-up' | 'falling-behind' | 'stuck' | 'empty' |
  * One sample of a consumer group. Topic `consumer-lag`, key: the group's id. A tombstone follows when the
  * group is deleted.
  */
-export interface GroupRecord extends GroupLosses {
-  ts: number
-  cluster: string
-  group: string
+export interface GroupRecord extends ConsumerLagRecord, GroupLosses {
   state: string
-  members: number
-  /**
-   * The consumer lag, which is the number of records that the group has not consumed yet. Transaction markers
-   * and aborted records do not count if they lie directly at a committed offset.
-   */
-  lag: number
-  /**
-   * A lower bound on the age of the oldest unconsumed record, in milliseconds; 0 if there is no lag. Missing
-   * in records of earlier releases.
-   */
+  /** A lower bound on the age of the oldest unconsumed record, in milliseconds; 0 if there is no lag. */
   oldestMs?: number
-  /**
-   * The sum of the end offsets of the group's partitions. Its increase is the number of records written.
-   * Missing in records of earlier releases.
-   */
+  /** The sum of the end offsets of the group's partitions. Its increase is the number of records written. */
   written?: number
-  /**
-   * Rebalances (changes of members or assignments) that the monitor has seen since it started. Missing in
-   * records of earlier releases.
-   */
+  /** Rebalances (changes of members or assignments) that the monitor has seen since it started. */
   rebalances?: number
   verdict: GroupVerdict
   /** If the group is stuck: up to five of the committed offsets that do not advance. */
@@ -52,12 +35,9 @@ export interface GroupRecord extends GroupLosses {
    * a few times.
    */
   trend?: { direction: 'growing' | 'steady' | 'shrinking'; writtenPerSecond: number; readPerSecond: number }
-  /**
-   * The lag in each topic that the group reads, for the 20 topics with the highest lag. Missing in records of
-   * earlier releases.
-   */
+  /** The lag in each topic that the group reads, for the 20 topics with the highest lag. */
   topicLags?: { topic: string; lag: number }[]
-  /** How the lag is spread over the partitions. Missing without lag, for share groups, and in earlier releases. */
+  /** How the lag is spread over the partitions. Missing without lag and for share groups. */
   spread?: {
     /** The number of partitions that the group reads. */
     partitions: number
@@ -66,6 +46,13 @@ export interface GroupRecord extends GroupLosses {
     /** The committed offset at which records have waited longest without a commit. */
     longestWait?: { topic: string; partition: number; offset: number; waitedMs: number }
   }
+  /**
+   * Up to 100 partitions that the group should read but has never committed, each with the offset from which
+   * its lag is counted. `isUnassigned`: no member has been given the partition.
+   */
+  presumed?: { topic: string; partition: number; offset: number; isUnassigned?: true }[]
+  /** Records that the group may or may not have read, because it has not committed their partitions. They are not in `lag`. */
+  unknown?: number
   /** Up to 20 topics in which the group has lag. */
   lagging?: string[]
   /**

@@ -26,6 +26,7 @@ import {
   sinceOf,
   step,
 } from './lifecycle.ts'
+import { applyRaised, forgetExpired, isRaised, type RaisedRecord, rulesOfRaised } from './raised-alerts.ts'
 import type { Rule } from './rule.ts'
 import { rules } from './rules.ts'
 import { isAftermath, recoveryMs, suspensionOf } from './suspension.ts'
@@ -53,7 +54,7 @@ export interface EngineState {
 export type Sample =
   | { kind: 'server'; record: MetricsRecord }
   | { kind: 'brokers'; record: BrokersRecord }
-  /** The clients and paths of the ensemble, which are never published. */
+  /** The clients and paths of the ensemble. */
   | { kind: 'activity'; record: Activity }
   /** null: the group was deleted. */
   | { kind: 'group'; id: string; record: GroupRecord | null }
@@ -84,7 +85,12 @@ export class RuleEngine {
 
   /** Pending and firing alerts. */
   get alerts(): AlertRecord[] {
-    return alertsIn(this.state.open, this.rules)
+    return alertsIn(this.state.open, this.#allRules)
+  }
+
+  get #allRules(): Rule[] {
+    const { view, open } = this.state
+    return [...rulesOfRaised(view.raised, Object.values(open)), ...this.rules]
   }
 
   /**
@@ -160,6 +166,15 @@ export class RuleEngine {
     return true
   }
 
+  /** Applies records of the topic in which programs raise alerts. Returns those that have come too late. */
+  raise(records: readonly RaisedRecord[]): RaisedRecord[] {
+    const { view } = this.state
+    const names = [...rules, ...this.rules, { name: 'TestAlert' }].map(({ name }) => name.toLowerCase())
+    const taken = new Set(names)
+    forgetExpired(view)
+    return records.filter(record => !applyRaised(view.raised, record, view, taken))
+  }
+
   /** Sets the problems of the monitor itself. */
   report(own: OwnHealth): void {
     this.state.view.own = own
@@ -172,7 +187,8 @@ export class RuleEngine {
     if (!isWarm && view.nowMs - view.wokeMs < warmUpMs) return null
     if (Object.values(open).some(({ rule, state }) => rule === 'TopicWritesFail' && state === 'firing'))
       view.topicFailureMs = view.nowMs
-    const found = this.rules.map(rule => ({ rule, findings: rule.find(view, rule.thresholds) }))
+    forgetExpired(view)
+    const found = this.#allRules.map(rule => ({ rule, findings: rule.find(view, rule.thresholds) }))
     const isUnknown = (alert: OpenAlert) => view.nowMs < this.#adoptedUntilMs || isUnobservable(view, alert)
     // Just after the monitor resumes from a suspension, such as a VM pause, alerts stay pending for an extra
     // `recoveryMs`. The delay does not accumulate, so an alert still fires if suspensions repeat.
@@ -184,10 +200,9 @@ export class RuleEngine {
  * Whether an alert's subject cannot be observed at the moment. The alert then stays open. For example, a disk
  * alert must not resolve just because the broker that reports the disk has crashed.
  */
-function isUnobservable(
-  view: View,
-  { rule, labels: { server, broker, group, controller } }: OpenAlert,
-): boolean {
+function isUnobservable(view: View, { rule, labels }: OpenAlert): boolean {
+  if (isRaised({ labels })) return false
+  const { server, broker, group, controller } = labels
   const declared = rules.find(({ name }) => name === rule)
   if (declared?.isUnobservable?.(view)) return true
   if (controller !== undefined) return view.brokers?.quorum?.leaderId === null

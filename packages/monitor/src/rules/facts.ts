@@ -1,5 +1,5 @@
 /** Builds the fields of findings, and recovers them from the summaries of stored alerts that have none. */
-import type { AlertFacts } from '../records/alerts.ts'
+import type { AlertFacts } from '@vivarium/kafka-client/monitoring'
 import type { AlertRecord } from '../records.ts'
 
 const probeErrors = [

@@ -1,4 +1,4 @@
-import type { AlertFacts } from '../records/alerts.ts'
+import type { AlertFacts } from '@vivarium/kafka-client/monitoring'
 import { type AlertRecord, type AlertState, type Severity, severityRanks } from '../records.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
 import { hashOf } from './hash.ts'
@@ -13,7 +13,7 @@ export interface Moment {
 }
 
 /**
- * A pending or firing alert, as it is saved. Optional fields are missing in the state of earlier releases.
+ * A pending or firing alert, as it is saved. Optional fields may be missing in a stored state.
  */
 export interface OpenAlert {
   rule: string

@@ -51,7 +51,7 @@ export const monitorRules: readonly Rule[] = [
   }),
   rule({
     name: 'MonitorDegraded',
-    when: 'the monitor cannot save its state, use alerts.json or a secret, read the metrics of a live broker, or list the groups, or its topics have too few replicas',
+    when: 'the monitor cannot save its state, use alerts.json or a secret, read the metrics of a live broker, list the groups or use one of its topics, or its topics have too few replicas',
     severity: 'warning',
     forSeconds: 15,
     causes: ['kafka', 'zookeeper'],
@@ -60,6 +60,21 @@ export const monitorRules: readonly Rule[] = [
     advice:
       'The monitor keeps alerting with the settings and the state that it has in memory. Its log has the details.',
     find: ({ own }) => Object.entries(own.problems).map(([part, summary]) => ({ labels: { part }, summary })),
+  }),
+  rule({
+    name: 'RaisedAlertRefused',
+    when: 'the monitor has refused a record of the topic `alerts-raised` within the last `seconds` seconds',
+    severity: 'warning',
+    thresholds: { seconds: 300 },
+    causes: [],
+    impact: null,
+    silencedBy: 'own process',
+    advice:
+      'An alert of one of your programs has reached nobody. Correct the record, give the alert a name that no rule has, or use labels with fewer values. docs/guides/analysing.md has the format and the limits.',
+    find: ({ raised: { refusal }, nowMs }, { seconds }) =>
+      refusal === null || nowMs - refusal.atMs > seconds * 1000
+        ? []
+        : [{ summary: `The alert of a program was refused: ${refusal.reason}` }],
   }),
   rule({
     name: 'NotificationRefused',

@@ -1,4 +1,4 @@
-import type { AlertFacts } from '../records/alerts.ts'
+import type { AlertFacts } from '@vivarium/kafka-client/monitoring'
 import type { LogRecord, Severity } from '../records.ts'
 import type { Relations } from './relations.ts'
 import type { View } from './view.ts'

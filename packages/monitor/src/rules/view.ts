@@ -16,6 +16,7 @@ import {
   type Presence,
   presenceFrom,
 } from './presence.ts'
+import { type RaisedAlerts, raisedAlertsFrom } from './raised-state.ts'
 import { disproves, isAftermath, type Suspension, stallCounters } from './suspension.ts'
 import { countEntry, countRequests, type EventRates } from './trends/event-rates.ts'
 import { type DiskHistory, followDisk } from './trends/forecast.ts'
@@ -172,6 +173,7 @@ export interface View {
   topicFailureMs: number
   /** Since when `expectsBackups` has been set without any backup; null otherwise. */
   awaitsBackupSinceMs: number | null
+  raised: RaisedAlerts
   own: OwnHealth
   nowMs: number
   wallMs: number
@@ -183,7 +185,7 @@ export interface View {
   restoredMs: number
 }
 
-/** Restores a saved view. A view saved by an earlier release lacks some fields. */
+/** Restores a saved view, which may lack fields. */
 export function viewFrom(cluster: string, expected: readonly string[], saved: Partial<View> = {}): View {
   const servers = dictionary(saved.servers)
   const presence = presenceFrom(saved.presence)
@@ -202,7 +204,7 @@ export function viewFrom(cluster: string, expected: readonly string[], saved: Pa
     leaderChange: saved.leaderChange ?? null,
     wholeSince: saved.wholeSince ?? null,
     stalls: stallsFrom(saved.stalls),
-    // The activity that an earlier release has saved lacks some lists, and the next visit replaces it anyway.
+    // A saved activity may lack some lists, and the next visit replaces it anyway.
     activity: saved.activity?.lockouts === undefined ? null : saved.activity,
     usualLoad: saved.usualLoad ?? [],
     slowDisks: dictionary(),
@@ -223,6 +225,7 @@ export function viewFrom(cluster: string, expected: readonly string[], saved: Pa
     changes: saved.changes ?? [],
     topicFailureMs: saved.topicFailureMs ?? 0,
     awaitsBackupSinceMs: saved.awaitsBackupSinceMs ?? null,
+    raised: raisedAlertsFrom(saved.raised),
     own: healthy,
     nowMs,
     wallMs: nowMs,

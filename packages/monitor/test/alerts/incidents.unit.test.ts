@@ -126,16 +126,17 @@ test('a consequence that outlasts its cause is announced before the cause is res
 })
 
 test('silencing a failure does not suppress the notification of an outage', () => {
-  assert.deepEqual(
-    notifications(
-      [
-        ['BrokerDown broker-1', 0, 5, 999],
-        ['UnderMinIsr', 0, 10, 999],
-      ],
-      ['BrokerDown broker-1'],
-    ),
-    ['10 firing: UnderMinIsr'],
-  )
+  for (const firing of [5, 10])
+    assert.deepEqual(
+      notifications(
+        [
+          ['BrokerDown broker-1', 0, 5, 999],
+          ['UnderMinIsr', 0, firing, 999],
+        ],
+        ['BrokerDown broker-1'],
+      ),
+      [`${firing} firing: UnderMinIsr`],
+    )
 })
 
 test('the new leader is announced even if its election takes longer than the notification', () => {

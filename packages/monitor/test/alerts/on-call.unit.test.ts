@@ -116,7 +116,7 @@ test('alerts are routed by topic, group and severity', () => {
 })
 
 /** A notifier with one Slack receiver, whose time the test moves. */
-async function notifierWith(notified: AlertRecord[], receiver: object = {}) {
+async function notifierWith(notified: AlertRecord[], receiver: object = {}, incidents = new Incidents()) {
   let nowMs = 0
   const posts: string[] = []
   const clock = {
@@ -136,7 +136,12 @@ async function notifierWith(notified: AlertRecord[], receiver: object = {}) {
   }
   const receivers = [{ url: 'http://example.org', form: 'slack', minimum: 'info', ...receiver }]
   const config = { cluster: 'c', stateDirectory: 'state', receivers } as MonitorConfig
-  const notifier = new Notifier(config, { clock, disk, log: silentLog, transport: { post } } as never, [])
+  const notifier = new Notifier(
+    config,
+    { clock, disk, log: silentLog, transport: { post } } as never,
+    [],
+    sent => incidents.successorsOf(sent),
+  )
   await notifier.reload(() => notified)
   const postsAt = async (minute: number) => {
     nowMs = minute * 60_000
@@ -163,6 +168,59 @@ test('a critical alert is repeated every hour, until somebody acknowledges its i
   assert.deepEqual([await quiet.postsAt(0), await quiet.postsAt(600)], [['Firing'], []])
   const other = await notifierWith(sent, { match: { topic: ['other'] } })
   assert.deepEqual([await other.postsAt(0), await other.postsAt(600)], [[], []])
+})
+
+test('the reminders of an alert that has ended stop once the alerts in its place are handled', async () => {
+  const [first, second] = [down('broker-1'), down('broker-2')]
+  const crashedAgain = { ...first, startsAt: 5_000 }
+  const cases = [
+    { sent: [first], left: crashedAgain, key: acknowledgementKey(crashedAgain) },
+    { sent: [first, second], left: second, key: second.fingerprint },
+  ]
+  for (const { sent, left, key } of cases) {
+    const incidents = new Incidents()
+    const update = (nowMs: number, open: AlertRecord[]) =>
+      incidents.update(open, { nowMs, wallMs: nowMs }, () => false)
+    const { notifier, postsAt } = await notifierWith(update(0, sent), {}, incidents)
+    assert.deepEqual(await postsAt(0), ['Firing'])
+    notifier.setSilence(key, { until: 1e12, note: '' }, 1, 'topic')
+    assert.deepEqual(await postsAt(60), ['Still firing'], 'broker-1 is still down')
+    update(5_000, [left])
+    assert.deepEqual(await postsAt(120), [], key)
+    notifier.setSilence(key, null, 2, 'topic')
+    assert.deepEqual(await postsAt(180), ['Still firing'])
+  }
+})
+
+test('an outage is notified and repeated once all its causes are silenced, unless it is handled too', async () => {
+  const [first, second, outage] = [down('broker-1'), down('broker-2'), about('OfflinePartitions', 2)]
+  const causes = [first.fingerprint, second.fingerprint]
+  const cases = [
+    { keys: causes, released: ['OfflinePartitions'], reminders: ['Still firing'] },
+    { keys: [first.fingerprint], released: [], reminders: ['Still firing'] },
+    { keys: [...causes, outage.fingerprint], released: [], reminders: [] },
+    { keys: [...causes, acknowledgementKey(outage)], released: [], reminders: [] },
+    { keys: [...causes, acknowledgementKey(first)], released: [], reminders: [] },
+  ]
+  for (const { keys, released, reminders } of cases) {
+    const incidents = new Incidents()
+    const open = [first, second, outage]
+    const notified = incidents.update(open, { nowMs: 0, wallMs: 0 }, () => false)
+    const { notifier, postsAt } = await notifierWith(notified, {}, incidents)
+    const update = (nowMs: number, alerts: AlertRecord[]) =>
+      incidents.update(alerts, { nowMs, wallMs: nowMs }, notifier.isSilenced, notifier.isAcknowledged)
+    assert.deepEqual(await postsAt(0), ['Firing'])
+    for (const key of keys) notifier.setSilence(key, { until: 1e12, note: '' }, 1, 'topic')
+    notified.push(...update(1_000, open), ...update(2_000, open))
+    assert.deepEqual(
+      notified.slice(2).map(({ rule }) => rule),
+      released,
+      keys.join(),
+    )
+    await postsAt(1)
+    assert.deepEqual(await postsAt(61), reminders, keys.join())
+    assert.equal(update(3_000, []).filter(({ state }) => state === 'resolved').length, notified.length)
+  }
 })
 
 test('a silenced reminder does not hold up the resolution', () => {

@@ -14,7 +14,7 @@ import {
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
-import { nodeLogFiles } from '@vivarium/platform/internal'
+import { nodeLogFiles } from '@vivarium/log-feed'
 import { temporaryFolder } from '../../../test-support/src/embedded-server.ts'
 import { until } from '../../../test-support/src/until.ts'
 import { FollowedLog, routes } from '../followed-log.ts'

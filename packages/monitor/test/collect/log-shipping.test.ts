@@ -3,7 +3,7 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileS
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { nodeLogFiles } from '@vivarium/platform/internal'
+import { nodeLogFiles } from '@vivarium/log-feed'
 import { nodeClock } from '@vivarium/platform/node'
 import { isParsed, LogReader, positionOf } from '../../src/collect/log-files/log-reader.ts'
 import { templateOf } from '../../src/parse/templates.ts'

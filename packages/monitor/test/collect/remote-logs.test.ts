@@ -21,7 +21,7 @@ import {
   readMonitorSecrets,
   secretNetwork,
   spoolFiles,
-} from '@vivarium/platform/internal'
+} from '@vivarium/log-feed'
 import { nodeClock as clock } from '@vivarium/platform/node'
 import { temporaryFolder } from '../../../test-support/src/embedded-server.ts'
 import { until } from '../../../test-support/src/until.ts'

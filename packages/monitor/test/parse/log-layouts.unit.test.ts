@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import type { LogFiles } from '@vivarium/log-feed'
 import { type Clock, silentLog } from '@vivarium/platform'
-import type { LogFiles } from '@vivarium/platform/internal'
 import { LogWatcher } from '../../src/collect/log-files/log-watcher.ts'
 import type { LogRecord } from '../../src/records.ts'
 import { parseLogLine } from '../log-lines.ts'

@@ -4,7 +4,7 @@ import { silentLog } from '@vivarium/platform'
 import { simulated } from '../../../test-support/src/simulation/client-scene.ts'
 import { Connection } from '../../src/publish/connection.ts'
 import { RecordBuffer } from '../../src/publish/record-buffer.ts'
-import { topics } from '../../src/records.ts'
+import { topics } from '../../src/topic-names.ts'
 
 test(
   'a flush after the connection has closed keeps the unacknowledged records',

@@ -41,6 +41,7 @@ const logSources = (kind: 'topic') =>
 /** For each rule, a scene in which it fires. */
 const scenes: Record<string, Scene> = {
   NoData: { silent: ['server-3'] },
+  RaisedAlertRefused: { raised: [{ name: 'ServerDown', severity: 'info', summary: '' }] },
   ServerDown: { metrics: { 'server-3': down } },
   LeaderChanged: { metrics: { 'server-1': { role: 'leader' }, 'server-2': down } },
   NoLeader: { metrics: { all: { role: 'looking' } } },
@@ -108,6 +109,8 @@ const scenes: Record<string, Scene> = {
   UnreadRecordsDeleted: {
     groups: [{ belowStart: 5, lost: { records: 5, topics: ['a'], ts: startMs, waitedMs: 0 } }],
   },
+  JobsDropped: { groups: [{ dropped: { records: 5, topics: ['a'], ts: startMs } }] },
+  NewDeadLetters: { brokers: { deadLetters: [{ topic: 'failed', source: 'a', ts: startMs }] } },
   UnreadRecordsExpiring: {
     groups: [{ expiry: { topic: 'a', setting: 'retention.ms', share: 0.9, leftMs: 1e5, waitedMs: 9e5 } }],
   },
@@ -222,6 +225,11 @@ const scenes: Record<string, Scene> = {
   BrokersUnreachable: { brokers: { brokers: [], error: 'connect ECONNREFUSED 10.0.0.1:9092' } },
   WritesStalled: { brokers: { stalled: trouble } },
   RemoteStorageReadsFailing: brokers({ remoteReadFailingSeconds: 90 }),
+  JobKeepsFailing: brokers({
+    faults: [
+      { kind: 'job-failing', labels: { group: 'workers', topic: 'jobs', partition: '0', offset: '7' } },
+    ],
+  }),
   DeadLettersFailing: brokers({ faults: [{ kind: 'dead-letters-failing', labels: { group: 'workers' } }] }),
   DiskReserveReached: brokers({ faults: [{ kind: 'disk-full', labels: { path: '/kafka' } }] }),
   BackgroundTaskFailed: brokers({ faults: [{ kind: 'task-failed', labels: { task: 'Scrubbing' } }] }),

@@ -22,3 +22,19 @@ for (const name of ['ConsumerFallingBehind', 'ConsumerLag'])
     assert.deepEqual(tenMinutesLater('empty', 0), [])
     assert.deepEqual(tenMinutesLater('keeping-up', 1, 0), ['resolved'])
   })
+
+for (const name of ['GroupEmpty', 'ConsumerFallingBehind', 'ConsumerLag'])
+  test(`${name} ends when a group has been abandoned for a week, although its offsets remain`, () => {
+    const rule = groupRules.find(candidate => candidate.name === name)!
+    const findingsAfter = (days: number) => {
+      const billing = {
+        group: 'billing',
+        verdict: 'empty',
+        members: 0,
+        lag: 50_000,
+        inactiveMs: days * 86_400_000,
+      }
+      return rule.find({ rebalances: {}, groups: { billing } } as never, rule.thresholds).length
+    }
+    assert.deepEqual([findingsAfter(6), findingsAfter(7)], [1, 0])
+  })

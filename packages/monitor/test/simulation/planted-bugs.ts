@@ -60,7 +60,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     ],
   },
   'counts transaction markers as lag': {
-    file: `${source}/rules/groups/group-history.ts`,
+    file: 'kafka-client/src/admin/group-lag.ts',
     right: 'Math.max(committed, start, next)',
     wrong: 'Math.max(committed, start)',
   },

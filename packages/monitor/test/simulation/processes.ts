@@ -1,6 +1,6 @@
 import type { KafkaBroker } from '@vivarium/broker'
+import { LogFeed, type LogFiles } from '@vivarium/log-feed'
 import { createLog, type Log, type LogEvent, sleep } from '@vivarium/platform'
-import { LogFeed, type LogFiles } from '@vivarium/platform/internal'
 import type { MachineAccess, World } from '@vivarium/simulator'
 import { createBroker, installBrokerSettings } from '../../../test-support/src/simulation/cluster.ts'
 import { createZooKeeperServer } from '../../../test-support/src/simulation/ensemble.ts'

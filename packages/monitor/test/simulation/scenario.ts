@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { readTopics } from '@vivarium/kafka-client'
 import { ageOf } from '@vivarium/simulator'
-import { type AlertRecord, type GroupRecord, type LogRecord, topics } from '../../src/records.ts'
+import type { AlertRecord, GroupRecord, LogRecord } from '../../src/records.ts'
+import { topics } from '../../src/topic-names.ts'
 import { collected } from '../collected.ts'
 import { distractions, failures, plannedRestart, type Scene, troubles } from './faults.ts'
 import { Judge } from './judge.ts'
@@ -155,8 +156,6 @@ async function stuckConsumer(scene: Scene, workload: Workload): Promise<void> {
 async function checkTopics({ site, pass }: Scene, { doneGroup }: Workload): Promise<void> {
   const logs = site.members.map(({ name, log }) => ({ name, lines: log.split('\n').slice(0, -1) }))
   const cluster = site.client('10.0.6.2')
-  // Brokers do not sync each write, so a power loss of all replicas can lose acknowledged records.
-  const mayHaveLostRecords = site.events.has('power loss')
   // Requests of one monitor may be in flight while the other takes over.
   const mayHaveDuplicates =
     site.monitors.length === 2 && [...site.events].some(event => /monitor|partition|receiver/.test(event))
@@ -181,10 +180,7 @@ async function checkTopics({ site, pass }: Scene, { doneGroup }: Workload): Prom
         `an entry of ${name} was published twice`,
       )
       const missing = lines.findIndex((line, index) => !line.includes(distinct[index]?.message ?? '\n'))
-      assert.ok(
-        missing < 0 || mayHaveLostRecords,
-        `line ${missing} of ${name} was not published: ${lines[missing]}`,
-      )
+      assert.ok(missing < 0, `line ${missing} of ${name} was not published: ${lines[missing]}`)
     }
     const reported = new Map(
       (await read<AlertRecord>(topics.alerts)).map(alert => [alert.fingerprint, alert]),
@@ -199,7 +195,6 @@ async function checkTopics({ site, pass }: Scene, { doneGroup }: Workload): Prom
       firing(site.monitor.program!.status()!.alerts!),
       'the topic has other alerts than the monitor',
     )
-    if (mayHaveLostRecords) return
     const done = (await read<GroupRecord>(topics.groups)).findLast(({ group }) => group === doneGroup)
     assert.deepEqual([done?.lag, done?.verdict], [0, 'keeping-up'], 'a transaction marker counts as lag')
   }

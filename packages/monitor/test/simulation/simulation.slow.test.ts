@@ -19,7 +19,9 @@ test('the monitor reports every outage once and within 30 seconds, and the same 
 
 test('a full shared disk causes one notification, and the ensemble’s failure 30 seconds later causes a second', async () => {
   // The write probe would make the ensemble fail at once, within the first notification.
-  const site = new MonitoredSite(110_059_848, { probesWrites: false })
+  // So would a broker's periodic sync, which a full simulated disk refuses.
+  const brokerSettings = { 'log.initial.task.delay.ms': 600_000 }
+  const site = new MonitoredSite(110_059_848, { probesWrites: false, brokerSettings })
   const { world, diary } = site
   const workload = new Workload(site)
   const judge = new Judge(site, workload)
@@ -38,7 +40,8 @@ test('a full shared disk causes one notification, and the ensemble’s failure 3
   const refused = assert.rejects(
     new Admin(site.client('10.0.6.2')).createTopics([{ name: 'late', partitions: 1 }]),
   )
-  await world.pass(30_000)
+  // The creation takes two minutes to fail.
+  await world.pass(60_000)
   await site.during('the creation fails', refused)
   judge.check()
   assert.equal(diary.filter(line => line.includes('firing NoLeader')).length, 1, diary.join('\n'))

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readTopics } from '@vivarium/kafka-client'
-import { topics } from '../../src/records.ts'
+import { topics } from '../../src/topic-names.ts'
 import { collected } from '../collected.ts'
 import { MonitoredSite } from './site.ts'
 

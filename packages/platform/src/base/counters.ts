@@ -3,8 +3,8 @@
  *
  * At 1,000 requests a second, an int32 lasts 25 days, and it runs out on all servers at about the same time. No
  * test runs that long. So a counter that can reach its limit takes its first value from `firstCount`, and a
- * simulation of an old cluster makes that value nearly the last one. `docs/reference/limits.md` lists all
- * counters, including those that never wrap.
+ * simulation of an old cluster makes that value nearly the last one. The README of this package lists the
+ * counters that never wrap.
  */
 import type { Clock } from '../clock.ts'
 

@@ -70,3 +70,13 @@ export function plainConfigs<Value extends string | null>(
     ]),
   )
 }
+
+/** Reads an ISO 8601 duration of days, hours, minutes and seconds, such as `P1DT2H`. Returns milliseconds, or null. */
+export function parseIsoDuration(text: string): number | null {
+  const match = /^P(?:(\d{1,9})D)?(?:T(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,9}(?:\.\d{1,9})?)S)?)?$/i.exec(
+    text,
+  )
+  if (match === null || /[PT]$/i.test(text)) return null
+  const [days, hours, minutes, seconds] = match.slice(1).map(digits => Number(digits ?? 0))
+  return Math.round((((days! * 24 + hours!) * 60 + minutes!) * 60 + seconds!) * 1000)
+}

@@ -27,14 +27,15 @@ export function javaPattern(pattern: string, scope: Scope = 'first'): RegExp {
 }
 
 /**
- * Translates the argument of Java's `replaceAll`, in which `$0` is the match and a backslash escapes. Java refuses
- * `$&`, `$<name>` and `$$`, so these keep JavaScript's meaning, which releases before 0.4 gave them.
+ * Translates the argument of Java's `replaceAll`, in which `$0` is the match and a backslash escapes. The error's
+ * message has no subject.
  */
 export function javaReplacement(text: string): string {
-  return text.replace(/\\(.)|\$\{(\w+)\}|\$[0$]/gs, (found, escaped?: string, name?: string) => {
+  return text.replace(/\\(.)|\$\{(\w+)\}|\$(?![1-9])0?/gs, (found, escaped?: string, name?: string) => {
     if (name !== undefined) return `$<${name}>`
+    if (escaped !== undefined) return escaped === '$' ? '$$' : escaped
     if (found === '$0') return '$&'
-    return escaped === undefined || escaped === '$' ? '$$' : escaped
+    throw new Error(`has the replacement ${text}, in which a $ is followed by neither a number nor {name}`)
   })
 }
 

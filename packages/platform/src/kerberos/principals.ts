@@ -1,5 +1,4 @@
-import { givenPattern } from '../java/given-pattern.ts'
-import { javaReplacement } from '../java/pattern.ts'
+import { javaPattern, javaReplacement } from '../java/pattern.ts'
 
 /** The parts of `primary/instance@REALM`. The instance of a service is its host name. */
 export interface Principal {
@@ -64,8 +63,8 @@ function ruleOf([
   )
   if (invalid !== undefined)
     throw new Error(`refers to ${invalid[0]} in ${text.trim()}, which has only $0 to $${count}`)
-  const whole = pattern === undefined ? null : givenPattern(pattern, 'whole', '')
-  const replaced = from === undefined ? null : givenPattern(from, global ? 'all' : 'first', '')
+  const whole = pattern === undefined ? null : javaPattern(pattern, 'whole')
+  const replaced = from === undefined ? null : javaPattern(from, global ? 'all' : 'first')
   const replacement = javaReplacement(to)
   return ({ primary, instance, realm }) => {
     const parts = [realm ?? '', primary, ...(instance === null ? [] : [instance])]

@@ -1,4 +1,5 @@
 import type { Worker } from 'node:worker_threads'
+import { directoryMode, fileMode } from '../base/file-modes.ts'
 
 const maxThreads = 4
 /** An idle thread exits after this time, to free its memory. */
@@ -7,7 +8,7 @@ const idleMs = 30_000
 const hangingMs = 1_000
 
 /** Runs in a worker thread, so it must not refer to anything outside this function. */
-function serveFiles() {
+function serveFiles(modes: { file: number; directory: number }) {
   const { parentPort } = process.getBuiltinModule('node:worker_threads')
   const fs = process.getBuiltinModule('node:fs')
   const orNull = <T>(task: () => T): T | null => {
@@ -19,7 +20,7 @@ function serveFiles() {
     }
   }
   const operations = {
-    open: (path: string, flags: number) => fs.openSync(path, flags, 0o644),
+    open: (path: string, flags: number) => fs.openSync(path, flags, modes.file),
     close: (descriptor: number) => fs.closeSync(descriptor),
     sync: (descriptor: number) => fs.fdatasyncSync(descriptor),
     size: (descriptor: number) => fs.fstatSync(descriptor).size,
@@ -37,7 +38,7 @@ function serveFiles() {
     },
     rename: (from: string, to: string) => fs.renameSync(from, to),
     remove: (path: string) => void orNull(() => fs.unlinkSync(path)),
-    makeDirectory: (path: string) => void fs.mkdirSync(path, { recursive: true }),
+    makeDirectory: (path: string) => void fs.mkdirSync(path, { recursive: true, mode: modes.directory }),
     list: (path: string) => orNull(() => fs.readdirSync(path).sort()),
     stat: (path: string) =>
       orNull(() => {
@@ -152,7 +153,12 @@ export class FileThreads {
     // bundle. `trackUnmanagedFds` is off because the descriptors belong to the process, and must outlive the
     // thread.
     const { Worker } = process.getBuiltinModule('node:worker_threads')
-    const worker = new Worker(`(${serveFiles})()`, { eval: true, execArgv: [], trackUnmanagedFds: false })
+    const modes = JSON.stringify({ file: fileMode, directory: directoryMode })
+    const worker = new Worker(`(${serveFiles})(${modes})`, {
+      eval: true,
+      execArgv: [],
+      trackUnmanagedFds: false,
+    })
     // Node waits for its threads before it exits, and only a signal terminates one that hangs in the kernel.
     const killIfHanging = () => {
       if (thread.call !== null && performance.now() - thread.startedMs > hangingMs)

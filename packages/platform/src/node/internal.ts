@@ -1,6 +1,7 @@
 // For Vivarium's own packages: these names may change in any release.
 
 export { conceal, concealInError } from '../conceal.ts'
+export { type Refuse, stopStart } from '../config.ts'
 export {
   allowedProvidersFlag,
   isProviderKey,
@@ -16,8 +17,7 @@ export {
   reservesLeftByCopies,
 } from '../disk-reserve.ts'
 export { javaAddress } from '../java/address.ts'
-export { givenPattern } from '../java/given-pattern.ts'
-export { javaReplacement } from '../java/pattern.ts'
+export { javaPattern, javaReplacement } from '../java/pattern.ts'
 export { jvmVariables, unsupportedVariableNotes } from '../jvm-flags.ts'
 export { KerberosError } from '../kerberos/errors.ts'
 export {
@@ -34,25 +34,13 @@ export { levelNames } from '../log-levels.ts'
 export { noticesOf, warnIfQuiet } from '../logging/notices.ts'
 export { isLevelVariable, setStartLevels } from '../logging/start-levels.ts'
 export { refuseDisallowedModule, refuseDisallowedUrls, restrictionFlags } from '../login-restrictions.ts'
-export { ChannelClient, parseChannelAddress, serveChannel } from '../monitoring/channel.ts'
-export {
-  type FedLog,
-  type FeedRequest,
-  type FeedResponses,
-  type FileState,
-  feedHeartbeatMs,
-  isSameContent,
-  LogFeed,
-  type LogKind,
-} from '../monitoring/log-feed.ts'
-export type { LogFile, LogFiles, TrackedLog } from '../monitoring/log-files.ts'
 export { formatProperties, garbledWarning } from '../properties.ts'
 export { FormerNames } from '../tls/former-names.ts'
-export { revocationFlag, trustFlags } from '../tls/jvm-trust.ts'
+export { revocationRefusal, trustFlags } from '../tls/jvm-trust.ts'
 export { type ProviderTls, readProviderTls } from '../tls/oauth-trust.ts'
 export { type Purpose, renewalProblem } from '../tls/renewed-certificate.ts'
 export { ownStoreName, ownStoreNames, type TlsSide } from '../tls/zookeeper-settings.ts'
-export { isLocked } from './file-lock.ts'
+export { isLocked, lockFile } from './file-lock.ts'
 export { kerberosHostName } from './gssapi/host-names.ts'
 export {
   GssapiClient,
@@ -63,14 +51,9 @@ export {
 export { HelperThread } from './helper-thread.ts'
 export { askHttp, type HttpResponse } from './http-client.ts'
 export { type Appender, appendersVariable, openAppenders } from './log-appenders.ts'
-export { rotatingSink } from './log-sink.ts'
+export { countingDrops, rotatingSink } from './log-sink.ts'
 export { bothLoopbacksVariable } from './loopbacks.ts'
 export { guardAgainstLostWakeups } from './lost-wakeups.ts'
-export { logCopyBeside } from './monitoring/log-copy.ts'
-export { nodeLogFiles } from './monitoring/log-files.ts'
-export { openLogSpool, spoolFiles } from './monitoring/log-spool.ts'
-export { readMonitorSecrets, secretFix, secretNetwork } from './monitoring/secret-network.ts'
-export { refusalLogger, runIfLogThread, ServedLog, servingNotice } from './monitoring/served-log.ts'
 export { askProvider, type ProviderRequest } from './oauth-requests.ts'
 export { watchOpenFiles } from './open-files.ts'
 export { maxOpenFiles, openFiles } from './process-metrics.ts'
@@ -78,6 +61,7 @@ export { bypassProxy, instanceMetadataHosts } from './proxy.ts'
 export { renewCertificates } from './renewal.ts'
 export { type SimulatedProcess, simulatedProcess, simulationKey } from './simulation.ts'
 export { exitOnError, runUntilSignal } from './stop-signals.ts'
+export { systemCalls } from './system-calls.ts'
 export { notifySystemd } from './systemd.ts'
 export { serverEnvironment } from './thread-pool.ts'
 export { isWindows, retryWhileBusySync } from './windows.ts'

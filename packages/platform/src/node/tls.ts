@@ -184,7 +184,7 @@ export function explainServer(error: Error, { host, port }: Address, hostMismatc
   return new Error(`the certificate of ${host}:${port} was rejected: ${reason}${fix}`, { cause: error })
 }
 
-/** Returns the subject of the peer's valid certificate, as Java writes it and as releases before 0.4 did. */
+/** Returns the subject of the peer's valid certificate, as Java writes it and under its former name. */
 export function peerNamesOf(socket: TLSSocket): { name: string; formerName: string } | undefined {
   const certificate = socket.authorized ? socket.getPeerX509Certificate() : undefined
   return certificate && { name: subjectNameOf(certificate.raw), formerName: nameOf(certificate) }

@@ -3,7 +3,7 @@
 import { ConfigError } from '../config.ts'
 import type { SslValues } from './ssl-values.ts'
 
-export const revocationFlag = 'com.sun.net.ssl.checkRevocation'
+const revocationFlag = 'com.sun.net.ssl.checkRevocation'
 /** The JVM's default trust store, by the names of the settings that it stands in for. */
 const storeFlags: Readonly<Record<string, string>> = {
   'truststore.location': 'javax.net.ssl.trustStore',
@@ -13,11 +13,11 @@ const storeFlags: Readonly<Record<string, string>> = {
 
 export const trustFlags: readonly string[] = [revocationFlag, ...Object.values(storeFlags)]
 
-/** Throws if the JVM would refuse revoked certificates, because we would admit them. */
-export function refuseRevocationChecks({ jvmFlags }: SslValues): void {
+/** Returns an error if the JVM would refuse revoked certificates, because we would admit them. */
+export function revocationRefusal(jvmFlags: SslValues['jvmFlags']): ConfigError | null {
   const flag = jvmFlags?.get(revocationFlag)
-  if (flag?.value.toLowerCase() !== 'true') return
-  throw new ConfigError({
+  if (flag?.value.trim().toLowerCase() !== 'true') return null
+  return new ConfigError({
     key: `-D${revocationFlag}`,
     value: flag.value,
     where: flag.where,

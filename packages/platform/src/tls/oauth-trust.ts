@@ -2,7 +2,7 @@
 // JAAS entry, and not from the settings of the listener or client.
 import { ConfigError } from '../config.ts'
 import type { Property } from '../properties.ts'
-import { revocationFlag } from './jvm-trust.ts'
+import { revocationRefusal } from './jvm-trust.ts'
 import { readTlsIdentity } from './settings.ts'
 
 /** The certificates for requests to an OAuth provider, as PEM text. */
@@ -20,7 +20,8 @@ const storeSetting = /^(keystore|truststore|key)\./
 /**
  * Reads the stores for an https URL. A trust store in the JAAS options replaces all other CAs. Without one, the JVM's
  * trust store adds to the default CAs, so that a flag that is meant for the brokers never locks the provider out.
- * Rejects with a ConfigError if a store in the options cannot be used. `where` is the place of the options.
+ * Rejects with a ConfigError if a store in the options cannot be used, or if the JVM's flags ask for revocation checks.
+ * `where` is the place of the options.
  */
 export async function readProviderTls(
   url: string,
@@ -29,20 +30,16 @@ export async function readProviderTls(
   readFile: (path: string) => Promise<Buffer>,
 ): Promise<{ tls: ProviderTls; warnings: string[] }> {
   if (new URL(url).protocol !== 'https:') return { tls: {}, warnings: [] }
+  const refusal = revocationRefusal(jvmFlags)
+  if (refusal !== null) throw refusal
   const explain = (name: string) => ({ key: `the JAAS option ssl.${name}`, where })
   const get = (name: string) => (storeSetting.test(name) && options?.get(`ssl.${name}`)?.trim()) || null
   const { key, certificates, trusted, trustWarnings = [] } = await readTlsIdentity({ get, explain }, readFile)
   const own = key === null ? {} : { key, cert: certificates.join('') }
   const warnings = [...trustWarnings]
-  const flags = new Map(jvmFlags)
-  if (flags.get(revocationFlag)?.value.toLowerCase() === 'true')
-    warnings.push(
-      `-D${revocationFlag} has no effect on requests to ${url}: revocation lists are not supported`,
-    )
-  flags.delete(revocationFlag)
   if (trusted !== null) return { tls: { ...own, ca: trusted.join('') }, warnings }
   try {
-    const ofJvm = await readTlsIdentity({ get: () => null, explain, jvmFlags: flags }, readFile)
+    const ofJvm = await readTlsIdentity({ get: () => null, explain, jvmFlags }, readFile)
     const tls = ofJvm.trusted === null ? own : { ...own, ca: ofJvm.trusted.join(''), keepsDefaultCas: true }
     return { tls, warnings: [...warnings, ...(ofJvm.trustWarnings ?? [])] }
   } catch (error) {

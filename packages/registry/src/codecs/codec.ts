@@ -6,24 +6,20 @@ export interface Codec {
   readonly name: string
   /** Names of the types in which the JSON wraps the values of unions, as Avro's does. */
   readonly unionBranches?: ReadonlySet<string>
+  /** The name of the type in these bytes, if a schema can have several. */
+  nameIn?(bytes: Buffer): string
   read(bytes: Buffer): string
   /** Throws an error that users understand if the text does not match the schema. */
   write(json: string): Buffer
 }
 
-/**
- * Throws if encoding has lost or changed part of the user's input (`typed`). The libraries silently drop
- * unknown fields and convert values, so without this check a misspelled field would be lost.
- */
-export function checkUnderstood(typed: unknown, understood: unknown, path = ''): void {
-  if (typeof typed === 'object' && typed !== null && typeof understood === 'object' && understood !== null) {
-    for (const [name, value] of Object.entries(typed)) {
-      const place = path === '' ? name : `${path}.${name}`
-      if (!Object.hasOwn(understood, name)) throw new Error(`the schema has no field ${place}`)
-      checkUnderstood(value, (understood as Record<string, unknown>)[name], place)
-    }
-  } else if (String(typed) !== String(understood))
-    throw new Error(`${path === '' ? 'the value' : path}: the schema does not allow ${JSON.stringify(typed)}`)
+/** The number with the fewest digits that means the same 32-bit float: 0.1 instead of 0.10000000149011612. */
+export function shortestFloat(float: number): number {
+  for (let digits = 1; digits <= 9; digits++) {
+    const short = Number(float.toPrecision(digits))
+    if (Math.fround(short) === float) return short
+  }
+  return float
 }
 
 /** Reads JSON and keeps whole numbers that JavaScript would round, as text. */

@@ -7,6 +7,7 @@ import {
   toBinary,
 } from '@bufbuild/protobuf'
 import { type ReflectList, type ReflectMap, type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect'
+import { shortestFloat } from './codec.ts'
 
 // Converts Protobuf messages to and from JSON, using the field names of the schema. Unlike the standard JSON
 // mapping, this module treats well-known types as ordinary messages. It can therefore show values that the
@@ -44,6 +45,7 @@ export function decodeToJson(type: DescMessage, bytes: Uint8Array, registry: Reg
   const itemOf = (field: DescField, value: unknown) => {
     if (field.message !== undefined) return messageOf(value as ReflectMessage)
     if (field.enum !== undefined) return field.enum.value[value as number]?.name ?? value
+    if (field.scalar === ScalarType.FLOAT && Number.isFinite(value)) return shortestFloat(value as number)
     if (value instanceof Uint8Array) return Buffer.from(value).toString('base64')
     return typeof value === 'bigint' || (typeof value === 'number' && !Number.isFinite(value))
       ? String(value)

@@ -6,7 +6,8 @@ import {
   type Registry,
 } from '@bufbuild/protobuf'
 import { type DescriptorProto, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
-import { decodeIndexes } from '@vivarium/kafka-client/internal'
+import { decodeIndexes, encodeIndexes, indexesOf } from '@vivarium/kafka-client/internal'
+import { isJsonObject } from '@vivarium/platform/internal/base'
 import { descriptorSetOf } from '../schemas/protobuf/protobuf.ts'
 import { type Codec, parseExactly } from './codec.ts'
 import { decodeToJson, encodeFromJson } from './protobuf-json.ts'
@@ -33,22 +34,35 @@ export function compileProto(
   }
 }
 
-/** Shows Protocol Buffers as JSON. */
+/**
+ * Shows Protocol Buffers as JSON. Any message but the file's first names its type in the field `@type`, so that a record
+ * that is shown and written again stays the same message.
+ */
 export function protobufCodec(schema: string, references: ReadonlyMap<string, string>): Codec {
   const { file, registry } = compileProto(schema, references)
   const first = messageAt(file, registry, [0])
+  const split = (bytes: Buffer) => {
+    const found = decodeIndexes(bytes, 0, bytes.length)
+    if (found === null) throw new Error('it has no message indexes')
+    return { type: messageAt(file, registry, found.indexes), body: bytes.subarray(found.at) }
+  }
   return {
     kind: 'Protocol Buffers',
     name: first.typeName,
+    nameIn: bytes => split(bytes).type.typeName,
     read: bytes => {
-      const found = decodeIndexes(bytes, 0, bytes.length)
-      if (found === null) throw new Error('it has no message indexes')
-      return JSON.stringify(
-        decodeToJson(messageAt(file, registry, found.indexes), bytes.subarray(found.at), registry),
-      )
+      const { type, body } = split(bytes)
+      const fields = decodeToJson(type, body, registry) as object
+      return JSON.stringify(type === first ? fields : { '@type': type.typeName, ...fields })
     },
-    // A zero means the first message of the file.
-    write: json => Buffer.concat([Buffer.of(0), encodeFromJson(first, parseExactly(json), registry)]),
+    write: json => {
+      const typed = parseExactly(json)
+      const { '@type': name = first.typeName, ...fields } = Object(typed)
+      const type = registry.getMessage(name)
+      if (type?.file !== file) throw new Error(`@type: the schema has no message ${name}`)
+      const body = encodeFromJson(type, isJsonObject(typed) ? fields : typed, registry)
+      return Buffer.concat([encodeIndexes(indexesOf(type)), body])
+    },
   }
 }
 

@@ -60,16 +60,18 @@ export class Schemas {
 
   /**
    * Converts the bytes to JSON and describes their schema. Bytes that cannot be decoded are returned as they
-   * are, with the reason. Returns null if the bytes have no schema.
+   * are, with the reason. `problem` is set if the schema could not be loaded. Returns null if the bytes have no schema.
    */
-  read(bytes: Buffer, subject = ''): { bytes: Buffer; schema: string } | null {
+  read(bytes: Buffer, subject = ''): { bytes: Buffer; schema: string; problem?: string } | null {
     const id = idOf(bytes)
     const known = id === null ? undefined : this.#known.get(`${id} ${subject}`)
     if (known === undefined || known === null) return null
-    if ('problem' in known) return { bytes, schema: `${id}: ${known.problem}` }
+    if ('problem' in known) return { bytes, schema: `${id}: ${known.problem}`, problem: known.problem }
     try {
-      const json = known.read(bytes.subarray(headBytes))
-      return { bytes: Buffer.from(json), schema: `${known.kind}, ${id}${known.name && `: ${known.name}`}` }
+      const body = bytes.subarray(headBytes)
+      const json = known.read(body)
+      const name = known.nameIn?.(body) ?? known.name
+      return { bytes: Buffer.from(json), schema: `${known.kind}, ${id}${name && `: ${name}`}` }
     } catch (error) {
       return { bytes, schema: `${known.kind}, ${id}, does not fit: ${(error as Error).message}` }
     }

@@ -14,6 +14,8 @@ export interface Forwarding {
   readonly timeoutMs: number
   /** CA certificates for verifying other instances; null for the system's trust store. */
   readonly trusted: readonly string[] | null
+  /** This instance's own certificate, for a leader that demands one. */
+  readonly identity?: { key: string; cert: string } | null
   /** The name that the leader's certificate must have, instead of the host that the leader advertises. */
   readonly serverName?: string | null
 }
@@ -36,7 +38,7 @@ export class UnreachableError extends Error {
 export async function forward(
   to: Identity,
   asked: Forwarded,
-  { timeoutMs, trusted, serverName }: Forwarding,
+  { timeoutMs, trusted, identity, serverName }: Forwarding,
 ): Promise<Response> {
   const { method, path, body } = asked
   const headers = { ...asked.headers, [forwardHeader]: 'true' }
@@ -47,6 +49,7 @@ export async function forward(
     body,
     timeoutMs,
     ...(isSecure && trusted !== null && { ca: [...trusted] }),
+    ...(isSecure && identity),
     ...(isSecure && serverName && { servername: serverName }),
   }
   const response = await askHttp(`${urlOf(to)}${path}`, options).catch((error: NodeJS.ErrnoException) => {

@@ -17,9 +17,10 @@ export function deleteSubject(state: SchemaState, subject: string, isPermanent: 
   if (!isPermanent && active.length === 0) throw errors.subjectIsDeleted(subject)
   const versions = (isPermanent ? all : active).map(({ version }) => version)
   for (const version of versions) checkUnused(state, subject, version, isPermanent)
+  // Compaction keeps only the last soft delete of a subject, so that record must cover all its versions.
   const records: SchemaRecord[] = isPermanent
     ? [...versions.map(version => removal(subject, version)), ...settingsOf(state, subject)]
-    : [{ key: { keytype: 'DELETE_SUBJECT', subject }, value: { subject, version: versions.at(-1)! } }]
+    : [{ key: { keytype: 'DELETE_SUBJECT', subject }, value: { subject, version: all.at(-1)!.version } }]
   return { records, answer: versions }
 }
 

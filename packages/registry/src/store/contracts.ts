@@ -3,7 +3,7 @@
 import { isJsonObject, type JsonObject } from '@vivarium/platform/internal/base'
 import { sortedKeys } from '../schemas/json-values.ts'
 
-/** Stored values come from other registries and earlier releases, so nothing about their shape is assumed. */
+/** Stored values may come from other registries, so nothing about their shape is assumed. */
 export interface Contract {
   readonly metadata?: JsonObject | undefined
   readonly ruleSet?: JsonObject | undefined

@@ -59,12 +59,15 @@ export type RecordKey =
   | { readonly keytype: 'CONFIG' | 'MODE'; readonly subject?: string | null }
   | { readonly keytype: 'DELETE_SUBJECT' | 'CLEAR_SUBJECT'; readonly subject: string }
   | { readonly keytype: 'CONTEXT'; readonly tenant: string; readonly context: string }
-  | { readonly keytype: 'NOOP' }
+  /** With `highestIdOf`, the value has the highest id of that context. Other registries ignore such a record. */
+  | { readonly keytype: 'NOOP'; readonly highestIdOf?: string }
 
 /** A change of the registry's state. A null value (tombstone) removes what the key names. */
 export interface SchemaRecord {
   readonly key: RecordKey
   readonly value: object | null
+  /** The key as the topic has it. Other registries order its fields differently, and compaction compares bytes. */
+  readonly spelling?: string
 }
 
 /** The magic byte that Confluent's registry writes for each key type. */
@@ -78,9 +81,14 @@ const magicOf: Readonly<Record<RecordKey['keytype'], number>> = {
   NOOP: 0,
 }
 
-export function encodeRecord({ key, value }: SchemaRecord): { key: Buffer; value: Buffer | null } {
+export function spellingOf({ key, spelling }: SchemaRecord): string {
+  return spelling ?? JSON.stringify({ ...key, magic: magicOf[key.keytype] })
+}
+
+export function encodeRecord(record: SchemaRecord): { key: Buffer; value: Buffer | null } {
+  const { value } = record
   return {
-    key: Buffer.from(JSON.stringify({ ...key, magic: magicOf[key.keytype] })),
+    key: Buffer.from(spellingOf(record)),
     value: value === null ? null : Buffer.from(JSON.stringify(value)),
   }
 }
@@ -88,10 +96,15 @@ export function encodeRecord({ key, value }: SchemaRecord): { key: Buffer; value
 /** Returns null for a record that the registry does not know, for example of a newer version. */
 export function decodeRecord(key: Buffer | null, value: Buffer | null): SchemaRecord | null {
   if (key === null) return null
+  const spelling = key.toString()
   try {
-    const parsed = JSON.parse(key.toString()) as RecordKey
+    const parsed = JSON.parse(spelling) as RecordKey
     if (!Object.hasOwn(magicOf, parsed.keytype)) return null
-    return { key: parsed, value: value === null ? null : (JSON.parse(value.toString()) as object | null) }
+    return {
+      key: parsed,
+      spelling,
+      value: value === null ? null : (JSON.parse(value.toString()) as object | null),
+    }
   } catch {
     return null
   }

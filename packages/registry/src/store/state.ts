@@ -1,6 +1,7 @@
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import { globalContext, nameOf, qualifiedSubjectOf, referredFrom } from '../subjects.ts'
 import { canonicalContract } from './contracts.ts'
+import { Deletions } from './deletions.ts'
 import { guidOf } from './guid.ts'
 import type { Level, Mode, SchemaRecord, StoredConfig, StoredSchema } from './records.ts'
 
@@ -16,11 +17,11 @@ interface Context {
   readonly byId: Map<number, StoredSchema[]>
   /** Schemas that differ only in their type share a guid, and an import can give one schema several ids. */
   readonly idsByGuid: Map<string, Set<number>>
-  highestId: number
 }
 
 /** The state of the registry: all records of its topic, applied in order. */
 export class SchemaState {
+  readonly deletions = new Deletions()
   readonly #subjects = new Map<string, Map<number, StoredSchema>>()
   readonly #contexts = new Map<string, Context>()
   readonly #named = new Set<string>()
@@ -33,10 +34,13 @@ export class SchemaState {
   clear(): void {
     for (const part of [this.#subjects, this.#contexts, this.#named, this.#users, this.#configs, this.#modes])
       part.clear()
+    this.deletions.clear()
   }
 
   /** `timestampMs` is that of the record in the topic. */
-  apply({ key, value }: SchemaRecord, timestampMs?: number): void {
+  apply(record: SchemaRecord, timestampMs?: number): void {
+    const { key, value } = record
+    this.deletions.note(record)
     switch (key.keytype) {
       case 'SCHEMA':
         if (value === null) this.#remove(key.subject, key.version)
@@ -76,7 +80,6 @@ export class SchemaState {
     context.byId.set(id, [...others, schema])
     const guid = guidOf(schema)
     context.idsByGuid.set(guid, (context.idsByGuid.get(guid) ?? new Set<number>()).add(id))
-    context.highestId = Math.max(context.highestId, id)
     getOrInsert(this.#subjects, subject, () => new Map()).set(version, schema)
     for (const { subject: used, version: of } of schema.references ?? []) {
       const key = `${referredFrom(subject, used)} ${of}`
@@ -104,7 +107,7 @@ export class SchemaState {
   }
 
   #context(name: string): Context {
-    return getOrInsert(this.#contexts, name, () => ({ byId: new Map(), idsByGuid: new Map(), highestId: 0 }))
+    return getOrInsert(this.#contexts, name, () => ({ byId: new Map(), idsByGuid: new Map() }))
   }
 
   /** All subjects with versions, deleted ones included, in the order of their names. */
@@ -172,7 +175,7 @@ export class SchemaState {
 
   /** The id for the next new schema of a context. */
   nextId(context: string): number {
-    return (this.#contexts.get(context)?.highestId ?? 0) + 1
+    return this.deletions.highestId(context) + 1
   }
 
   /** The schemas that refer to a version. */

@@ -1,10 +1,17 @@
-import { Admin, type Cluster, DamagedRecordsError } from '@vivarium/kafka-client'
+import {
+  Admin,
+  type Cluster,
+  type ConfigEntry,
+  DamagedRecordsError,
+  KafkaError,
+} from '@vivarium/kafka-client'
 import { type Fetched, PartitionReader, replicationRecord } from '@vivarium/kafka-client/internal'
 import { ConfigError, type Log } from '@vivarium/platform'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import { decodeRecord, type SchemaRecord } from '../store/records.ts'
 
 const partition = 0
+const syncKey = 'flush.messages'
 const pollMs = 1_000
 /**
  * How long a fetch waits for new schemas. A longer wait would save more wake-ups, but the registry would notice
@@ -57,14 +64,34 @@ export class SchemaLog {
       ])
     }
     const owner = { type: 'topic', name: this.#topic } as const
-    const [policy] = await new Admin(this.#cluster).describeConfigs(owner, ['cleanup.policy'])
-    if (policy?.value === 'compact') return
+    const configs = await new Admin(this.#cluster).describeConfigs(owner, ['cleanup.policy', syncKey])
+    const policy = configs.find(({ name }) => name === 'cleanup.policy')
+    if (policy?.value === 'compact') return this.#demandSyncs(configs.find(({ name }) => name === syncKey))
     throw new ConfigError({
       key: 'kafkastore.topic',
       value: this.#topic,
       problem: `has cleanup.policy=${policy?.value}, so the brokers delete old schemas`,
       fix: `run kafka-configs.sh --alter --topic ${this.#topic} --add-config cleanup.policy=compact`,
     })
+  }
+
+  /**
+   * Makes the brokers sync each schema, whatever their default is. Otherwise a power loss could make the registry
+   * give out an id twice. A value that an operator has set on the topic stays.
+   */
+  async #demandSyncs(present: ConfigEntry | undefined): Promise<void> {
+    if (present === undefined || present.isOwn) return
+    try {
+      const owner = { type: 'topic', name: this.#topic } as const
+      await new Admin(this.#cluster).alterConfigs(owner, { [syncKey]: '1' }, { awaitsBrokers: false })
+    } catch (error) {
+      // Hosted services refuse the key, and the registry's user may lack the permission.
+      if (!(error instanceof KafkaError)) throw error
+      if (present.value !== '1')
+        this.#log.warn(
+          `A power loss of all brokers can lose schemas, because ${syncKey}=1 cannot be set on ${this.#topic}: ${error.message}`,
+        )
+    }
   }
 
   /** Reads until the client is closed. `reached` waits until a given offset has been read. */

@@ -16,13 +16,13 @@ export async function readStoredIds(cluster: Cluster, topic = '_schemas'): Promi
   const state = new SchemaState()
   let highest = 0
   const from = [{ topic, last: Number.POSITIVE_INFINITY }]
-  for await (const records of readTopics(cluster, from, { untilEnd: true }))
+  for await (const records of readTopics(cluster, from, { isReadCommitted: false, untilEnd: true }))
     for (const { key, value } of records) {
       const record = decodeRecord(key, value)
       if (record === null) continue
       state.apply(record)
       // Count the id even if the schema was later deleted permanently.
-      if (record.key.keytype === 'SCHEMA')
+      if (record.key.keytype === 'SCHEMA' || record.key.keytype === 'NOOP')
         highest = Math.max(highest, (record.value as StoredSchema | null)?.id ?? 0)
     }
   const ids = state.subjects.flatMap(subject => state.versions(subject).map(({ id }) => id))

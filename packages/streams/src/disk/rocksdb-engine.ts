@@ -2,6 +2,7 @@ import { existsSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
 import { RocksDatabase } from '@harperfast/rocksdb-js'
+import { directoryMode } from '@vivarium/platform/internal/base'
 import { type Changes, type Commit, clearedOrigin, type Engine, type Mark } from '../state/engine.ts'
 import type { Id } from '../state/ids.ts'
 import { storageError, writingTo } from './folder-error.ts'
@@ -171,7 +172,7 @@ export class RocksDbEngine implements Engine {
       await Promise.allSettled([this.#db.flush()])
       if (existsSync(join(this.#folder, 'CURRENT'))) return writingTo(this.#folder, () => this.#db.close())
       // A temporary-file cleaner has deleted the database. The next owner restores the state.
-      mkdirSync(this.#folder, { recursive: true })
+      mkdirSync(this.#folder, { recursive: true, mode: directoryMode })
       this.#db.destroy()
     } finally {
       this.#onClosed()

@@ -1,3 +1,4 @@
+import { writingUnchecked } from '@vivarium/kafka-client/internal'
 import type { Format, Topic } from '../formats.ts'
 import { json, text } from '../formats.ts'
 import { InternalFormats } from '../serdes/internal-formats.ts'
@@ -27,6 +28,8 @@ export class Builder {
   /** @internal */
   readonly formats = new InternalFormats()
   readonly nodes: Node[] = []
+  /** @internal The warnings that an instance gives once at its start. */
+  readonly notices = new Set<string>()
   /** Stores that several processors may use. */
   readonly sharedStores = new Set<StoreSpec>()
   readonly #names = new Set<string>()
@@ -129,7 +132,8 @@ export function sourceFormats<K, V>(
   { key, value }: Pick<Topic<K, V>, 'key' | 'value'>,
   applicationId: string,
 ): { key: Format<unknown>; value: Format<unknown> } {
-  const forState = <T>(format: Format<T>) => (format.forState?.(applicationId) ?? format) as Format<unknown>
+  const forState = <T>(format: Format<T>) =>
+    writingUnchecked((format.forState?.(applicationId) ?? format) as Format<unknown>)
   return { key: forState(key), value: forState(value) }
 }
 

@@ -6,7 +6,7 @@ import { tableMap } from '../operators/table.ts'
 import { aggregateWindows } from '../operators/window-aggregate.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Operator } from '../step.ts'
-import type { FixedWindowSpec, SessionSpec, WindowSpec } from '../windows.ts'
+import { defaultGraceNotice, type FixedWindowSpec, type SessionSpec, type WindowSpec } from '../windows.ts'
 import { checkArguments } from './arguments.ts'
 import { type Flow, plainJson, valueFormat } from './builder.ts'
 import { Cogrouped } from './cogrouped.ts'
@@ -350,6 +350,7 @@ function aggregatedByWindow<K, R, Deleted extends null>(
 ): Table<Windowed<K>, R, Deleted> {
   const { builder } = from
   const { type, sizeMs, advanceMs, retentionMs } = windows
+  if (windows.emit === 'close' && windows.hasDefaultGrace) builder.notices.add(defaultGraceNotice)
   const flow = repartitionIfNeeded(from, builder.claim(name))
   const kind = type === 'session' ? 'session' : type === 'sliding' ? 'series' : 'window'
   const spec = builder.store(name, kind, flow.key!, (value ?? plainJson) as Format<unknown>, {

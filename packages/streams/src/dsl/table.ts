@@ -295,5 +295,5 @@ export class GlobalTable<K, V> {
 function isComputed({ operator: { type, stores, keepsHistory }, inputs }: Node): boolean {
   if (keepsHistory) return false
   if (type === 'filter' || type === 'mapValues' || type === 'suppress') return isComputed(inputs[0]!)
-  return stores === undefined || !stores.some(({ isSourceTopic }) => isSourceTopic)
+  return stores === undefined || !stores.some(({ source }) => source !== undefined)
 }

@@ -1,4 +1,4 @@
-import { hasValidator } from '@vivarium/kafka-client/internal'
+import { validatorOf } from '@vivarium/kafka-client/internal'
 import { idMaker, Rows } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import { type Handler, type Operator, outdated, type TaskContext, type View } from '../step.ts'
@@ -86,8 +86,10 @@ export function tableStore(spec: StoreSpec, type = 'table'): Operator {
     build: (task, next, node) => {
       const rows = sharedRows(task, spec)
       const idOf = idMaker(spec.key)
-      // The store's format converts what it reads, so it must get the record's own bytes.
-      const keepsBytes = spec.isSourceTopic && hasValidator(spec.value)
+      // JSON may read its own output differently: a schema converts it again, and 1e18 becomes a bigint.
+      const keepsBytes =
+        (spec.source ?? spec).isSourceTopic &&
+        (spec.value.name === 'json' || validatorOf(spec.value) !== undefined)
       return [
         (key, value) => {
           if (key === null) return task.drop('no-key')

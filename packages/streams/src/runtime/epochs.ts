@@ -5,12 +5,18 @@
 // An owner commits its epoch with the task's offsets before using the epoch. The coordinator rejects commits
 // from former members, so no previous owner can write with a higher epoch than the current owner.
 import type { Header } from '@vivarium/kafka-client'
+import { readNotes } from './time/notes.ts'
 
 /**
  * The name of the note (an entry in the offset metadata) in which a task commits its epoch. It cannot collide
  * with the notes of processing steps, whose names contain a space.
  */
 export const epochNote = 'epoch'
+
+/** Whether a task with state has committed this offset under the guarantee at-least-once. */
+export function hasEpoch({ metadata }: { metadata?: string | undefined }): boolean {
+  return readNotes(metadata).get(epochNote) !== undefined
+}
 
 /** The header name is short, because every changelog record carries it. */
 const headerName = 'e'

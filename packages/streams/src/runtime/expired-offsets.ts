@@ -15,6 +15,7 @@
  */
 import { Admin, type Cluster, readTopics } from '@vivarium/kafka-client'
 import { offsetsOf, partitionsOf } from '@vivarium/kafka-client/internal'
+import { formatAddress } from '@vivarium/platform'
 import type { Node } from '../step.ts'
 import { withUpstream } from '../time/domains.ts'
 import { isInternalTopic, type Topology } from '../topology.ts'
@@ -60,31 +61,38 @@ export async function checkOffsets(
   if (suspects.values().every(name => committed.has(name) || (!noted.has(name) && committed.size > 0))) return
   const inputs = topicsOf(topology.subTopologies.flatMap(({ sources }) => sources))
   const lacking = inputs.filter(name => !committed.has(name))
-  throw new TopologyError(refusal(topology, lacking))
+  throw new TopologyError(refusal(cluster, topology, lacking))
 }
 
-function topicsOf(nodes: readonly Node[]): string[] {
+export function topicsOf(nodes: readonly Node[]): string[] {
   return nodes.flatMap(({ source }) => source?.topics ?? [])
 }
 
-function changelogsOf(steps: readonly Node[]): string[] {
+export function changelogsOf(steps: readonly Node[]): string[] {
   const stores = steps.flatMap(({ operator }) => operator.stores ?? [])
-  return [...new Set(stores.flatMap(({ isSourceTopic, changelog }) => (isSourceTopic ? [] : changelog)))]
+  // A table that reads its topic again ends up with the same rows.
+  return [...new Set(stores.flatMap(spec => ((spec.source ?? spec).isSourceTopic ? [] : spec.changelog)))]
 }
 
-async function hasRecords(cluster: Cluster, topics: readonly string[]): Promise<boolean> {
+export async function hasRecords(cluster: Cluster, topics: readonly string[]): Promise<boolean> {
   for (const topic of topics)
     for await (const records of readTopics(cluster, [{ topic }], { untilEnd: true, isReadCommitted: true }))
       if (records.length > 0) return true
   return false
 }
 
-function refusal(topology: Topology, topics: readonly string[]): string {
+/** Returns the beginning of the command that sets an application's offsets. */
+export function offsetsCommand({ brokers }: Cluster, applicationId: string): string {
+  const [broker] = brokers.values()
+  return `kafka-consumer-groups.sh --bootstrap-server ${formatAddress(broker!)} --group ${applicationId} --reset-offsets --execute`
+}
+
+function refusal(cluster: Cluster, topology: Topology, topics: readonly string[]): string {
   const { applicationId } = topology
   const commandFor = (names: readonly string[], target: string) =>
     names.length === 0
       ? []
-      : `\`kafka-consumer-groups.sh --group ${applicationId} --reset-offsets --execute --topic ${names.join(' --topic ')} ${target}\``
+      : `\`${offsetsCommand(cluster, applicationId)} --topic ${names.join(' --topic ')} ${target}\``
   const internal = topics.filter(name => isInternalTopic(topology, name))
   const external = topics.filter(name => !internal.includes(name))
   const commands = [

@@ -2,12 +2,13 @@ import type { SecureContextOptions } from 'node:tls'
 import type { ClusterOptions } from '@vivarium/kafka-client'
 import type { Duration } from '../duration.ts'
 import type { RecordError } from '../record-error.ts'
+import type { Risk } from './risks.ts'
 
 export interface StartOptions extends ClusterOptions {
   /**
-   * `at-least-once`: after a failure some records may be processed again. `exactly-once`: results, state and
-   * offsets are committed together or not at all; consumers of the results must use `read_committed`.
-   * `exactly-once` needs brokers that support transactions.
+   * `exactly-once`, the default: results, state and offsets are committed together or not at all. It needs brokers with
+   * transactions, and consumers of the results must read committed records. `at-least-once`: after a failure, some
+   * records may be processed again.
    */
   guarantee?: 'at-least-once' | 'exactly-once'
   /**
@@ -28,7 +29,10 @@ export interface StartOptions extends ClusterOptions {
    * 100 records stay ahead too.
    */
   maxTimestampAhead?: Duration
-  /** Interval at which offsets and state are committed: 1s, or 100ms with exactly once. */
+  /**
+   * Interval at which offsets and state are committed. By default, an instance commits as soon as it has caught up, and
+   * on a backlog every 100ms, or every second if it makes asynchronous calls. With `at-least-once`, the default is 1s.
+   */
   commitEvery?: Duration
   /** Number of standby replicas of each task's state, which let other instances take over immediately. */
   standbys?: number
@@ -52,6 +56,8 @@ export interface StartOptions extends ClusterOptions {
    * `stop` by default.
    */
   onError?: ErrorAction | ((error: RecordError) => ErrorAction)
+  /** Conditions that would stop the application because they cause wrong results, and that should only cause a warning. */
+  tolerate?: readonly Risk[]
   /** Starts an HTTP server for interactive queries, from other instances and from users. Off by default. */
   queries?: QueryOptions
   /**
@@ -122,6 +128,7 @@ const ownOptions: Record<Exclude<keyof StartOptions, keyof ClusterOptions>, true
   instanceId: true,
   replicationFactor: true,
   onError: true,
+  tolerate: true,
   queries: true,
   workers: true,
   onEvent: true,

@@ -1,5 +1,6 @@
 import type { TopicPartition } from '@vivarium/kafka-client'
 import type { Fetched, KnownEnd, RecordCursor } from '@vivarium/kafka-client/internal'
+import type { PrepareRecord } from './schema-loader.ts'
 
 /** Records that are older than this are a backlog. */
 export const backlogMs = 30_000
@@ -10,7 +11,7 @@ const maxWaitingChunks = 4
 export class PartitionQueue {
   readonly topic: string
   readonly partition: number
-  /** The next record; its fields are those of the cursor. Null while the queue is empty. */
+  /** The next record; its fields are those of the cursor. Null while the queue is empty, or waits for a schema. */
   head: RecordCursor | null = null
   /** Last known end offset of the partition. */
   endOffset: number
@@ -21,6 +22,10 @@ export class PartitionQueue {
   /** Whether the task must take no records, because the partition is too far ahead in event time. */
   isHeldBack = false
   #chunks: RecordCursor[] = []
+  /** The number of fetch results that the queue has received. */
+  received = 0
+  /** An end offset that the task has asked for, and must reach before it takes records of other partitions. */
+  confirmedEnd = 0
   #position: number
   /** The latest end offset that the brokers have reported. */
   knownEnd: KnownEnd | null = null
@@ -30,8 +35,16 @@ export class PartitionQueue {
    */
   #goal: KnownEnd | null = null
   #readUntilMs = 0
+  readonly #prepare: PrepareRecord | null
+  #awaitsSchema = false
 
-  constructor({ topic, partition }: TopicPartition, offset: number, endOffset: number) {
+  constructor(
+    { topic, partition }: TopicPartition,
+    offset: number,
+    endOffset: number,
+    prepare: PrepareRecord | null,
+  ) {
+    this.#prepare = prepare
     this.topic = topic
     this.partition = partition
     this.#position = offset
@@ -49,11 +62,19 @@ export class PartitionQueue {
   }
 
   /**
-   * Whether the partition has records that are not fetched yet. Records of other partitions must not overtake
-   * them.
+   * Whether the partition has records that are not fetched yet, or that wait for a schema. Records of other
+   * partitions must not overtake them.
    */
   get isBehind(): boolean {
-    return this.head === null && this.#position < this.endOffset
+    return (
+      this.#awaitsSchema ||
+      (this.head === null && this.#position < Math.max(this.endOffset, this.confirmedEnd))
+    )
+  }
+
+  /** The number of the fetch result that contains `head`, counted like `received`. */
+  get headResult(): number {
+    return this.received - this.#chunks.length + 1
   }
 
   /** The task has processed all records that were written before this wall-clock time. */
@@ -67,22 +88,35 @@ export class PartitionQueue {
     return this.#readUntilMs
   }
 
-  add({ records, endOffset }: Fetched): void {
+  add({ records, endOffset, isRewind }: Fetched): void {
+    this.received++
+    if (isRewind) this.confirmedEnd = 0
     this.#chunks.push(records)
     this.endOffset = endOffset
-    if (this.head === null) this.advance()
+    if (this.head === null && !this.#awaitsSchema) this.advance()
   }
 
   /** Moves to the next record. */
   advance(): void {
     for (let chunk = this.#chunks[0]; chunk !== undefined; chunk = this.#chunks[0]) {
       if (chunk.next()) {
-        this.head = chunk
+        const loading = this.#prepare?.(chunk)
+        if (loading === undefined) this.head = chunk
+        else void this.#await(loading, chunk)
         return
       }
       this.#position = chunk.nextOffset
       this.#chunks.shift()
     }
     this.head = null
+  }
+
+  async #await(loading: Promise<unknown>, record: RecordCursor): Promise<void> {
+    this.head = null
+    this.#position = record.offset
+    this.#awaitsSchema = true
+    await loading
+    this.#awaitsSchema = false
+    this.head = record
   }
 }

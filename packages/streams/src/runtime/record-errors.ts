@@ -52,7 +52,7 @@ export function noFinalCommitWarning(cause: Error | null): string {
 
 /** Headers of a dead letter with its origin and its error, named as in KIP-1034. */
 export function deadLetterHeaders(error: RecordError): Header[] {
-  const { topic, partition, offset, headers } = error.record
+  const { topic, partition, offset, timestampMs, headers } = error.record
   const cause = error.cause instanceof Error ? error.cause : error
   const facts = {
     exception: cause.name,
@@ -61,6 +61,7 @@ export function deadLetterHeaders(error: RecordError): Header[] {
     topic,
     partition: `${partition}`,
     offset: `${offset}`,
+    timestamp: `${timestampMs}`,
   }
   return [
     ...headers,

@@ -22,19 +22,36 @@ export function isPlainJson(value: unknown, depth = 0): boolean {
   return true
 }
 
-/** Describes the first part of `written` that has changed in `read`. Returns null if there is none. */
-export function describeChange(written: unknown, read: unknown, path = 'value'): string | null {
+/** A part of a value that differs when it is read back. */
+export interface Change {
+  readonly text: string
+  /** Whether all data is still there, as when an object has only lost its class. */
+  readonly keepsData: boolean
+}
+
+/** Returns the parts of `written` that have changed in `read`. */
+export function* changesIn(written: unknown, read: unknown, path: string): Generator<Change> {
+  // A key has the bytes of the user's format, in which the size of an integer decides its type.
+  if ((typeof written === 'bigint' || typeof read === 'bigint') && `${written}` === `${read}`) return
   const [before, after] = [typeOf(written), typeOf(read)]
-  if (before !== after) return `${path} is written as ${before} and read back as ${after}`
-  if (typeof written !== 'object' || written === null)
-    return written === read || Object.is(written, read) ? null : `${path} changes when it is read back`
-  if (!isContainer(written)) return null
-  for (const [name, part] of Object.entries(written)) {
-    if (part === undefined && !Array.isArray(written)) continue
-    const change = describeChange(part, (read as Record<string, unknown>)[name], `${path}.${name}`)
-    if (change !== null) return change
+  if (before !== after) {
+    const isAbsent = read == null && (written === undefined || typeof written === 'function')
+    const keepsData = isAbsent || (isRecord(written) && after === 'plain object')
+    yield { text: `${path} is written as ${before} and read back as ${after}`, keepsData }
+    if (!keepsData) return
   }
-  return null
+  if (typeof written !== 'object' || written === null) {
+    if (before === after && written !== read && !Object.is(written, read))
+      yield { text: `${path} changes when it is read back`, keepsData: false }
+  } else if (isContainer(written) || before !== after)
+    for (const [name, part] of Object.entries(written))
+      if (part !== undefined || Array.isArray(written))
+        yield* changesIn(part, (read as Record<string, unknown>)[name], `${path}.${name}`)
+}
+
+/** Whether a value is an object that consists of its fields, unlike a Buffer, a RegExp or an Error. */
+function isRecord(value: unknown): boolean {
+  return Object.prototype.toString.call(value) === '[object Object]' && !('toJSON' in (value as object))
 }
 
 function typeOf(value: unknown): string {

@@ -1,4 +1,4 @@
-import { partitionPoint } from '@vivarium/platform/internal/base'
+import { partitionPoint, withBigints } from '@vivarium/platform/internal/base'
 
 interface Scored<V> {
   readonly score: number
@@ -23,5 +23,7 @@ export function mergeRankings<V>(a: Ranking<V>, b: Ranking<V>, n: number, withTi
 }
 
 function ranksBefore<V>(a: Scored<V>, b: Scored<V>): boolean {
-  return a.score === b.score ? JSON.stringify(a.value) < JSON.stringify(b.value) : a.score > b.score
+  return a.score === b.score
+    ? JSON.stringify(a.value, withBigints) < JSON.stringify(b.value, withBigints)
+    : a.score > b.score
 }

@@ -11,6 +11,7 @@ export interface Description {
   readonly statistic?: StatisticName
   readonly knowsMatches?: boolean
   readonly isOnlyAtStart?: boolean
+  readonly isTopicTable?: boolean
 }
 
 /** The statistics whose state is a plain number, as the user's own aggregate may be. */
@@ -27,6 +28,7 @@ export function descriptionOf({ kind, key, value, contents = {} }: StoreSpec): D
     ...(statistic !== undefined && { statistic }),
     ...(knowsMatches !== undefined && { knowsMatches }),
     ...(contents.isOnlyAtStart && { isOnlyAtStart: true }),
+    ...(contents.isTopicTable && { isTopicTable: true }),
   }
 }
 

@@ -16,6 +16,8 @@ export interface Mark {
   readonly atMs: number
   /** For a store that expires by time, the index that `expiry-index.ts` describes. Earlier releases kept none. */
   readonly slots?: readonly Slot[]
+  /** For the checkpoint of a table in its source topic: whether the table's changelog has all rows of this store. */
+  readonly isLogged?: boolean
 }
 
 /** A period of event time, with the offset of the first changelog record that has reached it. */

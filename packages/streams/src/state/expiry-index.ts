@@ -74,7 +74,7 @@ export class ExpiryIndex {
   }
 }
 
-/** Returns an index for the state that an earlier release has stored without one: a single slot with all entries. */
+/** Returns an index for a store that has none: a single slot with all entries. */
 export function slotsOfEntries(spec: StoreSpec, engine: Engine): Slot[] {
   const slotMs = slotMsOf(spec)
   const slotCount = Math.min(maxSearchedSlots, Math.ceil(Number.MAX_SAFE_INTEGER / slotMs))

@@ -11,6 +11,8 @@ export interface Contents {
   readonly knowsMatches?: boolean
   /** For waiting records: whether they wait only after a start, so that the store empties by itself. */
   readonly isOnlyAtStart?: boolean
+  /** Whether the rows are the plain records of a topic, without history or expiry. */
+  readonly isTopicTable?: boolean
 }
 
 /** @internal */
@@ -31,9 +33,16 @@ export interface StoreSpec {
   /** Distance between the starts of two windows, for tumbling and hopping windows. */
   readonly advanceMs?: number
   readonly sizeMs?: number
-  /** Topic that holds every change: a separate topic, or the one from which the table is read. */
+  /** Topic that holds every change: a separate topic, or the one from which a global table is read. */
   readonly changelog: string
   readonly isSourceTopic: boolean
+  /**
+   * For a table that is read from a topic: the same store, with that topic in place of its changelog.
+   * `runtime/topic-tables.ts` explains when it is used.
+   *
+   * @internal
+   */
+  readonly source?: StoreSpec
   /** The timestamp extractor for a source topic's records. */
   readonly timeOf?: AnyTimeOf | undefined
   /**

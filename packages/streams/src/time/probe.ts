@@ -17,24 +17,24 @@ const maxTickets = 1_000
 export class Probe {
   /** The highest ticket that this task has drawn. */
   asked = -1
-  readonly #answer: () => number | null
+  readonly #answer: () => number
   /** The tickets that are under way, each with the last question that it serves. */
   readonly #tickets = new Fifo<{ ticket: number; question: number }>()
   /** The number of the last question that has reached each stage. */
   readonly #questions = { posed: 0, sealed: 0, drawn: 0, answered: 0 }
 
-  constructor(answer: () => number | null) {
+  constructor(answer: () => number) {
     this.#answer = answer
   }
 
-  /** The highest ticket that has returned. Infinite while an instance of an earlier release would not answer. */
+  /** The highest ticket that has returned. Infinite if there is no answer to wait for. */
   get answered(): number {
-    return this.#answer() ?? Number.POSITIVE_INFINITY
+    return this.#answer()
   }
 
-  /** Draws a ticket that is no lower than the wall-clock time, which is how earlier releases read it. */
+  /** Draws a ticket that is no lower than the wall-clock time. */
   ask(wallClockMs: number): number {
-    this.asked = Math.max(Math.floor(wallClockMs), this.asked, (this.#answer() ?? -1) + 1)
+    this.asked = Math.max(Math.floor(wallClockMs), this.asked, this.#answer() + 1)
     return this.asked
   }
 

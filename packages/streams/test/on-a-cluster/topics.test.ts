@@ -34,7 +34,7 @@ test('records keep their timestamps, even in internal topics that were created w
   monthly
     .stream(topic('january', { value: json<Order>() }))
     .groupBy(order => order.customer)
-    .window(tumbling('1d'))
+    .window(tumbling('1d', { grace: 0 }))
     .count('days')
     .toStream()
     .to(perDay)

@@ -209,19 +209,50 @@ const unsortedTables: Record<string, (app: App) => Table<string, unknown>> = {
 }
 
 for (const [name, tableOf] of Object.entries(unsortedTables))
-  for (const [when, startMs, warningCount] of [
-    ['on a backlog', -dayMs, 1],
-    ['live', 0, 0],
-  ] as const)
-    test(`${when}, an order that misses a delayed change of ${name} causes ${warningCount} warnings`, async () => {
-      const { sendInTurn, row, at, results, warnings } = await teaStage(tableOf)
-      await sendInTurn(row(startMs, 'a', ''), row(startMs + 40, 'c', ''), row(startMs + 20, 'b', ''))
-      await sendInTurn(at(startMs + 10), at(startMs + 50))
-      assert.deepEqual([results, warnings], [['1', '3'], []])
-      await sendInTurn(at(startMs + 30), at(startMs + 31))
-      assert.deepEqual([results.slice(2), warnings.length], [['1', '1'], warningCount])
-      for (const warning of warnings) assert.match(warning, unsortedRow)
-    })
+  test(`a join with ${name} is refused, and works with the latest row`, async () => {
+    const joining = (latest: boolean) => (app: App, report: (result: string) => void) =>
+      void app
+        .stream(words)
+        .keyBy(word => word)
+        .join('known', tableOf(app), (_, row) => `${row}`, { latest })
+        .peek(report)
+    await assert.rejects(
+      (await shopStage(joining(false))).run(first),
+      /join 'known' .* Pass \{ latest: true \}/,
+    )
+    const { run, send, at, world, results } = await shopStage(joining(true))
+    await send(...['a', 'b', 'c'].map(key => at(-dayMs, { topic: others.name, key })), at(-hourMs))
+    await run(first)
+    await world.pass(10_000)
+    assert.deepEqual(results, ['3'])
+  })
+
+test('an order that misses a delayed change in a join of tables that the orders feed causes a warning', async () => {
+  const { run, send, at, world, warnings } = await shopStage(app => {
+    const orders = app.stream(words)
+    const sideOf = (name: string) =>
+      orders
+        .filter((_, key) => key === name)
+        .groupBy(() => 'tea')
+        .count(name)
+    const both = sideOf('a').leftJoin(sideOf('b'), (left, right) => left + (right ?? 0))
+    orders
+      .filter((_, key) => key === 'k')
+      .keyBy(() => 'tea')
+      .join('known', both, (_, row) => row)
+  })
+  await run(first)
+  for (const [ms, key] of [
+    [0, 'a'],
+    [40, 'a'],
+    [20, 'b'],
+    [30, 'k'],
+  ] as const) {
+    await send(at(ms - dayMs, { key }))
+    await world.pass(3_000)
+  }
+  assert.match(warnings.join(), unsortedRow)
+})
 
 test('records wait for a table whose instance reaches no broker, and survive a restart meanwhile', async () => {
   const { run, send, at, world, site, results } = await shopStage((app, report) => {
@@ -291,6 +322,8 @@ for (const [clocks, skewMs] of [
     // The second instance closes a window of its own, for which it sends a probe.
     await send(at(-10 * minuteMs, { value: other! }))
     await world.until('that window closes', 2 * minuteMs, () => results.length > 0)
+    // If the partition interrupted its commit, that window would be reported again.
+    await world.pass(1_000)
     results.length = 0
     await send(at(-10_000, { value: value!, partition: taskOf(0, 0).partition }))
     world.partition(
@@ -337,7 +370,7 @@ test('a stateless application also reads an added partition within seconds', asy
 })
 
 test('watermarks cost little with many partitions, and next to nothing while there is no input', async t => {
-  const { run, send, at, nowMs, world, results } = await shopStage(
+  const { run, send, at, nowMs, world, results, admin } = await shopStage(
     (app, report) =>
       countMinutes(
         app.stream(words).keyBy(() => 'all'),
@@ -346,6 +379,9 @@ test('watermarks cost little with many partitions, and next to nothing while the
     40,
   )
   const instances = [await run(first), await run(second)]
+  // An instance whose clock is behind the records would report a new watermark with every tick of that clock.
+  for (const [i, address] of [first, second].entries())
+    world.machine(address).shiftClock(admin.clock.wallMs() - instances[i]!.cluster.clock.wallMs())
   await send(at(0))
   await world.pass(40_000)
   assert.ok(instances.every(({ tasks }) => tasks.running.size > 20))

@@ -319,7 +319,7 @@ function totalsOf(name: string, results: Stream<string, number>): Stream<string,
   return rowsOf(
     results
       .groupBy(() => 'all')
-      .window(tumbling(longMs, { emit: 'close' }))
+      .window(tumbling(longMs, { grace: 0, emit: 'close' }))
       .reduce(name, (a, b) => a + b),
   )
 }

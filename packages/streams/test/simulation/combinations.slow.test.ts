@@ -45,7 +45,7 @@ async function stageOf(build: Parameters<typeof setUp>[0]) {
 function countValues(stream: Stream<string, string>, report: (result: string) => void): void {
   stream
     .groupBy(value => value)
-    .window(tumbling('5m', { emit: 'close' }))
+    .window(tumbling('5m', { grace: 0, emit: 'close' }))
     .count('counts')
     .toStream()
     .peek((count, { key }) => report(`${key} ${count}`))
@@ -111,7 +111,7 @@ test('records can move to deadlines that are days ahead, without a warning', asy
       .stream(words)
       .withTimestamp((_value, _key, { timestampMs }) => timestampMs + 7 * dayMs)
       .groupBy(() => 'all')
-      .window(tumbling('1d'))
+      .window(tumbling('1d', { grace: 0 }))
       .count('due')
       .toStream()
       .peek(count => report(`${count}`)),
@@ -205,7 +205,7 @@ test('the windows of a busy stream close while a merged stream has only later re
       .stream(words)
       .merge(app.stream(others).peek(() => report('later')))
       .groupByKey()
-      .window(tumbling('1m', { emit: 'close' }))
+      .window(tumbling('1m', { grace: 0, emit: 'close' }))
       .count('counts')
       .toStream()
       .peek(count => report(`${count}`)),
@@ -219,20 +219,23 @@ test('the windows of a busy stream close while a merged stream has only later re
 
 test('a restored table has converted rows, and none that its schema has rejected', async () => {
   const cents = json(z.number().transform(euros => euros * 100))
-  const { run, send, record, world, results, warnings } = await stageOf((app, report) =>
+  const { run, send, record, world, admin, results, warnings } = await stageOf((app, report) =>
     app
       .stream(words)
       .join('priced', app.table(topic(others.name, { value: cents })), (_, price) => price)
       .peek(price => report(`${price}`)),
   )
   await send(...['12', '"free"', '{'].map(value => record(others, 0, { value })))
-  for (const address of [first, second]) {
+  for (const [start, address] of [first, second, first].entries()) {
+    // The second start restores the table from its changelog, and the third from its topic.
+    if (start === 2)
+      await during(world, 'the deletion', new Admin(admin).deleteTopics(['app-others-changelog']))
     await send(record(words, 1))
     const instance = await run(address, { onError: 'skip' })
     await world.pass(6_000)
     await instance.stop()
   }
-  assert.deepEqual(results, ['1200', '1200'])
+  assert.deepEqual(results, ['1200', '1200', '1200'])
   assert.equal(
     warnings.filter(warning => /cannot be read, such as others-0 offset 1/.test(warning)).length,
     1,

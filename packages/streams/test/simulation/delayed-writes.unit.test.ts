@@ -73,7 +73,7 @@ for (const guarantee of ['at-least-once', 'exactly-once'] as const)
       application
         .stream(words)
         .groupByKey()
-        .window(tumbling('1h'))
+        .window(tumbling('1h', { grace: 0 }))
         .count('counts')
         .toStream()
         .peek(count => report(`${count}`)),
@@ -107,7 +107,7 @@ for (const { records, ageMs, downtime, guarantee } of downtimes)
       application
         .stream(words)
         .groupByKey()
-        .window(tumbling('1h'))
+        .window(tumbling('1h', { grace: 0 }))
         .count('counts')
         .toStream()
         .peek(count => report(`${count}`)),

@@ -157,7 +157,7 @@ const aggregating =
     application
       .stream(words)
       .groupByKey()
-      .window(tumbling(size))
+      .window(tumbling(size, { grace: 0 }))
       .aggregate(
         'counts',
         statistic(() => 2),
@@ -235,15 +235,6 @@ test('open sessions on disk survive another grace period', async () => {
   assert.deepEqual(results, ['3'])
 })
 
-test('a table cannot get an expiry without the rows that were already read', async () => {
-  const { deploy } = await deploying()
-  await deploy(application => application.table(words), 0)
-  await assert.rejects(
-    deploy(application => application.table(words, { expireAfter: '1d' })),
-    /table 'words' .* reset the offsets of topic 'words'/,
-  )
-})
-
 test('a deployment warns of the records that still wait for a removed join', async () => {
   const { start, send, at, world, warnings } = await deploying()
   const running = await start(joins['a table behind a repartition']!)
@@ -258,23 +249,29 @@ test('a deployment warns of the records that still wait for a removed join', asy
   assert.match(warnings.join(), /no longer reads 'app-joined.waiting-changelog', whose last records/)
 })
 
-test('a deployment may remove latest from a join only when no record waits for its table', async t => {
-  const joining =
-    (latest: boolean): Version =>
-    (application, report) =>
-      application
-        .stream(words)
-        .leftJoin('joined', application.table(others), word => word, { latest })
-        .peek(report)
-  const { start, deploy, send, at, world, results, warnings } = await deploying()
-  const loading = t.mock.method(Probe.prototype, 'isAnswered', () => false)
-  const running = await start(joining(true))
-  await send(at(minuteMs))
-  await world.pass(3_000)
-  await running.stop()
-  loading.mock.restore()
-  await assert.rejects(start(joining(false)), /step 'joined' of 'app' has records that wait until its table/)
-  await deploy(joining(true))
-  await deploy(joining(false), 0)
-  assert.deepEqual([results, warnings], [['tea', 'tea'], []])
-})
+for (const way of ['processed', 'deleted'])
+  test(`a deployment may remove latest from a join once the records that wait for its table are ${way}`, async t => {
+    const joining =
+      (latest: boolean): Version =>
+      (application, report) =>
+        application
+          .stream(words)
+          .leftJoin('joined', application.table(others), word => word, { latest })
+          .peek(report)
+    const { start, deploy, send, at, world, manage, results, warnings } = await deploying()
+    const loading = t.mock.method(Probe.prototype, 'isAnswered', () => false)
+    const running = await start(joining(true))
+    await send(at(minuteMs))
+    await world.pass(3_000)
+    await running.stop()
+    loading.mock.restore()
+    await assert.rejects(
+      start(joining(false)),
+      /step 'joined' of 'app' has records that wait until its table/,
+    )
+    if (way === 'processed') await deploy(joining(true))
+    else await manage(admin => admin.deleteTopics(['app-joined.waiting-changelog']))
+    await world.pass(2_000)
+    await deploy(joining(false), 0)
+    assert.deepEqual([results, warnings], [way === 'processed' ? ['tea', 'tea'] : ['tea'], []])
+  })

@@ -6,7 +6,7 @@ import { dayMs, settlingMs } from './calendar.ts'
 import { setUp, words } from './stage.ts'
 
 export async function holidayStage(build: Parameters<typeof setUp>[0]) {
-  const stage = await setUp(build, 1, promptExpiry)
+  const stage = await setUp(build, 1, { ...promptExpiry, 'offsets.retention.minutes': 7 * 24 * 60 })
   const { world, admin } = stage
   const startMs = Math.floor(admin.clock.wallMs() / dayMs) * dayMs
   const manage = <T>(act: (admin: Admin) => Promise<T>) => during(world, 'the change', act(new Admin(admin)))

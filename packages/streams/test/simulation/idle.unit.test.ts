@@ -30,7 +30,7 @@ for (const [name, begin] of Object.entries(delays))
       application
         .stream(words)
         .groupByKey()
-        .window(tumbling('2s', { emit: 'close', idle: '2s' }))
+        .window(tumbling('2s', { grace: 0, emit: 'close', idle: '2s' }))
         .count('counts')
         .toStream()
         .peek(count => counts.push(count!)),

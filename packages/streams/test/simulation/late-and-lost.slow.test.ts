@@ -8,6 +8,9 @@ import { type App, text, topic, tumbling, within } from '../../src/index.ts'
 import { Disk } from './disk.ts'
 import { changelog, first, others, second, setUp, third, words } from './stage.ts'
 
+/** Transactions would fence the late writes, and commit state and results together. */
+const atLeastOnce = { guarantee: 'at-least-once' } as const
+
 function counting(application: App, report: (result: string) => void): void {
   application
     .stream(words)
@@ -24,14 +27,14 @@ function counting(application: App, report: (result: string) => void): void {
 async function lateWrite() {
   const scene = await setUp(counting)
   const { world, site, run, resultOf } = scene
-  const late = await run(first)
+  const late = await run(first, atLeastOnce)
   assert.equal(await resultOf('tea'), 'tea 1')
   await world.pass(2_000)
   assert.equal(await resultOf('tea'), 'tea 2')
   await world.pass(5)
   const brokers = site.cluster.brokers.map(({ host }) => host)
   world.partition([first], brokers, false)
-  const successor = await run(second)
+  const successor = await run(second, atLeastOnce)
   await world.until('it has the task', 30_000, () => successor.tasks.running.size > 0)
   await world.pass(500)
   assert.equal(await resultOf('tea'), 'tea 3')
@@ -51,7 +54,7 @@ test('restoring skips a late changelog write from a previous owner, and corrects
   const { world, successor, arrive, run, resultOf, compacted } = await lateWrite()
   await arrive()
   await successor.stop()
-  await run(third)
+  await run(third, atLeastOnce)
   assert.equal(await resultOf('jam'), 'jam 1')
   await world.pass(2_000)
   assert.deepEqual(await compacted(), { tea: 4, jam: 1 })
@@ -69,7 +72,7 @@ test('the new owner corrects a previous owner’s late write with its next write
 test('a standby skips a previous owner’s late write, and corrects it when it takes over after a restart', async () => {
   const { world, successor, arrive, run, resultOf, compacted } = await lateWrite()
   await successor.stop()
-  const options = { standbys: 1 }
+  const options = { ...atLeastOnce, standbys: 1 }
   const owner = await run(second, options)
   await world.until('it has the task', 30_000, () => owner.tasks.running.size > 0)
   const disk = new Disk()
@@ -89,7 +92,7 @@ test('a task starts although all records of its changelog have expired', async (
     application
       .stream(words)
       .groupByKey()
-      .window(tumbling('1s'))
+      .window(tumbling('1s', { grace: 0 }))
       .count('counts')
       .toStream()
       .peek((count, { key }) => report(`${key} ${count}`)),
@@ -108,7 +111,7 @@ test('a task does not wait for records of one input that expired before it read 
     application
       .stream(words)
       .peek((_, word) => report(word))
-      .join('pairs', application.stream(others), within('1s'), () => ''),
+      .join('pairs', application.stream(others), within('1s', { grace: 0 }), () => ''),
   )
   const former = await run(first)
   await resultOf('tea')
@@ -127,7 +130,7 @@ test('a suppressed result is still written after a crash in which its state was 
   const keeper = site.cluster.brokers[0]!
   const unmatched = { name: out.name, partitions: 1, replicas: [[keeper.id]] }
   await during(world, 'the topic is there', new Admin(admin).createTopics([unmatched]))
-  await run(first)
+  await run(first, atLeastOnce)
   await send({ topic: words.name, key: 'tea', value: 'green', timestampMs: 1_000 })
   await world.pass(3_000)
   await during(world, 'the broker stops', keeper.shutDown())
@@ -136,7 +139,7 @@ test('a suppressed result is still written after a crash in which its state was 
   await world.pass(5_000)
   world.machine(first).kill()
   await site.recover()
-  await run(second)
+  await run(second, atLeastOnce)
   await world.pass(10_000)
   assert.deepEqual(
     (await recordsOf(out.name)).map(({ key, value }) => `${key} ${value}`),
@@ -145,7 +148,7 @@ test('a suppressed result is still written after a crash in which its state was 
 })
 
 test('local state is discarded if it has missed changes for longer than compaction keeps tombstones', async () => {
-  const { run, send, resultOf, expire, world } = await setUp((application, report) =>
+  const { run, send, resultOf, expire, world, admin } = await setUp((application, report) =>
     application
       .stream(words)
       .leftJoin('colours', application.table(others), (_, colour) => `${colour}`)
@@ -160,19 +163,26 @@ test('local state is discarded if it has missed changes for longer than compacti
   }
   const age = (days: number) => {
     const engine = disk.engines.get('0_0')!
-    const mark = engine.markOf(others.name)
+    const mark = engine.markOf('app-others-changelog')
     const marks = new Map([['', { ...mark, atMs: mark.atMs - days * 86_400_000 }]])
     engine.commit({ changes: new Map(), expired: new Map(), marks })
   }
   await send({ topic: others.name, key: 'tea', value: 'green' })
   await world.pass(10)
   assert.equal(await resultWith(first, disk), 'green')
-  await expire(others.name)
   age(2)
   assert.equal(await resultWith(first, disk), 'green', 'it has missed nothing')
   await send(...['tea', 'jam'].map(key => ({ topic: others.name, key, value: null })))
   assert.equal(await resultWith(second, new Disk()), 'null')
-  await expire(others.name)
+  // This stands in for the compaction of the tombstones.
+  const log = { type: 'topic', name: 'app-others-changelog' } as const
+  await during(
+    world,
+    'the change',
+    new Admin(admin).alterConfigs(log, { 'cleanup.policy': 'compact,delete' }),
+  )
+  await world.pass(500)
+  await expire(log.name)
   age(2)
   assert.equal(await resultWith(first, disk), 'null')
 })

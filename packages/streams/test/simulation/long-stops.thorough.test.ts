@@ -3,13 +3,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin, errorCodes, ServerError, TransactionalProducer } from '@vivarium/kafka-client'
 import { during } from '../../../test-support/src/simulation/cluster.ts'
-import type { App } from '../../src/index.ts'
 import { holidayStage } from './holidays.ts'
 import { changelog, first, others, second, words } from './stage.ts'
 
 const notes = 'app-step-descriptions-changelog'
 const refusal =
-  /'app' has state but no committed offsets.* --group app .*--topic words --to-datetime .*application-reset/
+  /'app' has state but no committed offsets.* --bootstrap-server \S+:\d+ --group app .*--topic words --to-datetime .*application-reset/
 
 /** Returns a stage on which an application has counted two records, and has stopped. */
 async function stopped(
@@ -171,44 +170,21 @@ test('a first start processes the other partitions while one of its input has no
   // This creates the topic of offsets, which needs both brokers.
   await manage(admin => admin.listConsumerGroupOffsets('app'))
   await during(world, 'a leader stops', site.cluster.brokers[1]!.shutDown())
-  await run(first, { replicationFactor: 1 })
+  // One broker is too few for the topic of transactions.
+  await run(first, { replicationFactor: 1, guarantee: 'at-least-once' })
   await world.pass(5_000)
   assert.deepEqual(results, ['1'])
 })
 
-const tables = {
-  table: (application: App) => application.table(others),
-  'global table': (application: App) =>
+test('a global table needs no permission to describe its topic', async t => {
+  const { run, warnings } = await holidayStage(application =>
     application.stream(words).join(
       'known',
       application.globalTable(others),
       (_, key) => key,
       word => word,
     ),
-}
-
-for (const [kind, build] of Object.entries(tables))
-  test(`a ${kind} warns once if its topic deletes old rows, and leaves the topic alone`, async () => {
-    const { run, world, manage, retentionOf, warnings } = await holidayStage(build)
-    const set = (configs: Record<string, string | null>) =>
-      manage(admin => admin.alterConfigs({ type: 'topic', name: others.name }, configs))
-    const warningsOfStart = async () => {
-      const instance = await run(first)
-      await world.pass(2_000)
-      await instance.stop()
-      return warnings.splice(0)
-    }
-    assert.deepEqual(await warningsOfStart(), [])
-    await set({ 'retention.ms': null })
-    const [warning, ...more] = await warningsOfStart()
-    assert.match(warning!, /^table 'others' loses .*cleanup\.policy=compact.*retention\.ms=-1$/)
-    assert.deepEqual([more, await retentionOf(others.name)], [[], '604800000'])
-    await set({ 'cleanup.policy': 'compact' })
-    assert.deepEqual(await warningsOfStart(), [])
-  })
-
-test('a table needs no permission to describe its topic', async t => {
-  const { run, warnings } = await holidayStage(tables.table)
+  )
   const refused = new ServerError(errorCodes.TOPIC_AUTHORIZATION_FAILED, 'the settings')
   t.mock.method(Admin.prototype, 'describeConfigs', () => Promise.reject(refused))
   await run(first)

@@ -7,7 +7,11 @@ import { Queries } from '../../src/queries/remote.ts'
 import { changelog, first, others, second, setUp, words } from './stage.ts'
 
 const hourMs = 3_600_000
-const windows = { tumbling: tumbling('1h'), sliding: sliding('1h'), session: session('1h') }
+const windows = {
+  tumbling: tumbling('1h', { grace: 0 }),
+  sliding: sliding('1h', { grace: 0 }),
+  session: session('1h', { grace: 0 }),
+}
 
 async function counting(window: (typeof windows)[keyof typeof windows], ageMs: number) {
   const stage = await setUp((application, report) => {
@@ -67,7 +71,7 @@ test('a join of an old backlog finds the records that another machine has stored
   const { world, run, send, results, admin, limitRetention } = await setUp((application, report) =>
     application
       .stream(words)
-      .join('pairs', application.stream(others), within('1h'), (left, right) => left + right)
+      .join('pairs', application.stream(others), within('1h', { grace: 0 }), (left, right) => left + right)
       .peek(report),
   )
   await limitRetention('app-pairs-this-join-changelog', 'app-pairs-other-join-changelog')

@@ -11,7 +11,7 @@ import { holidayStage } from './holidays.ts'
 import { hourMs } from './shop-stage.ts'
 import { changelog, first, others, second, words } from './stage.ts'
 
-const final = { emit: 'close' } as const
+const final = { grace: 0, emit: 'close' } as const
 const windows = {
   tumbling: tumbling('1h', final),
   sliding: sliding('1h', final),

@@ -47,10 +47,11 @@ export async function live(seed: number): Promise<Outcome> {
     books.topics.map(({ name }) => name),
     hasHoliday ? promptExpiry : {},
   )
+  const commitEvery = chance.pick([100, 300, 1_000])
   const variant: Variant = {
-    guarantee: seed % 3 === 0 ? 'at-least-once' : 'exactly-once',
+    ...(seed % 3 === 0 && { guarantee: 'at-least-once' }),
     standbys: chance.between(0, 1),
-    commitEvery: chance.pick([100, 300, 1_000]),
+    ...(seed % 3 !== 1 && seed % 2 === 0 && { commitEvery }),
     // Short, so that faults outlast it.
     retryForMs: isCalm ? 30_000 : chance.pick([2_000, 30_000]),
     maxCacheBytes: cacheSizes[seed % cacheSizes.length]!,
@@ -83,7 +84,7 @@ export async function live(seed: number): Promise<Outcome> {
     await finish(
       scene,
       books,
-      isCalm || variant.guarantee === 'exactly-once' ? 'exact' : 'complete',
+      isCalm || variant.guarantee !== 'at-least-once' ? 'exact' : 'complete',
       async () => {
         // Only the shop's event time follows the calendar.
         if (holidayMs !== null && books instanceof Books) await checkLevels(scene, books, holidayMs)

@@ -7,11 +7,16 @@ import { setUp, words } from './stage.ts'
 export const minuteMs = 60_000
 export const hourMs = 3_600_000
 
-export async function shopStage(build: Parameters<typeof setUp>[0], partitions = 1) {
-  const stage = await setUp(build, partitions)
+export async function shopStage(
+  build: Parameters<typeof setUp>[0],
+  partitions = 1,
+  brokerSettings: Parameters<typeof setUp>[2] = {},
+) {
+  const stage = await setUp(build, partitions, brokerSettings)
   const { world, admin } = stage
   await world.pass(minuteMs - (admin.clock.wallMs() % minuteMs))
   const startMs = Math.round(admin.clock.wallMs() / minuteMs) * minuteMs
+  const manage = <T>(act: (admin: Admin) => Promise<T>) => during(world, 'the change', act(new Admin(admin)))
   return {
     ...stage,
     /** The wall-clock time, from the start of the stage. */
@@ -25,7 +30,13 @@ export async function shopStage(build: Parameters<typeof setUp>[0], partitions =
       timestampMs: startMs + ms,
       ...more,
     }),
-    manage: <T>(act: (admin: Admin) => Promise<T>) => during(world, 'the change', act(new Admin(admin))),
+    manage,
+    /** Does what `kafka-streams-application-reset.sh` does. */
+    reset: () =>
+      manage(async own => {
+        await own.deleteTopics((await own.listTopics()).filter(name => name.startsWith('app-')))
+        await own.deleteConsumerGroups(['app'])
+      }),
   }
 }
 
@@ -37,7 +48,7 @@ export function countMinutes(
 ): void {
   stream
     .groupByKey()
-    .window(tumbling('1m', { emit: 'close', ...options }))
+    .window(tumbling('1m', { grace: 0, emit: 'close', ...options }))
     .count('counts')
     .toStream()
     .peek(count => report(`${count}`))

@@ -46,25 +46,27 @@ export function shop(check: (() => Promise<void>) | null, circuitBreaker = false
     .to(output('sold'))
   checked
     .groupByKey()
-    .window(tumbling(windowMs, { emit: 'close' }))
+    .window(tumbling(windowMs, { grace: 0, emit: 'close' }))
     .count('per-window')
     .toStream()
     .map((count, { key, start }) => [`${key} ${start}`, count])
     .to(output('busy'))
   checked
     .groupByKey()
-    .window(session(shortMs, { emit: 'close' }))
+    .window(session(shortMs, { grace: 0, emit: 'close' }))
     .count('per-visit')
     .toStream()
     .map((count, { key, start, end }) => [`${key} ${start} ${end}`, count])
     .to(output('visits'))
   const paid = application.stream(payments)
   checked
-    .leftJoin('unpaid-orders', paid, within(shortMs), ({ id }, payment) => (payment === null ? id : -1))
+    .leftJoin('unpaid-orders', paid, within(shortMs, { grace: 0 }), ({ id }, payment) =>
+      payment === null ? id : -1,
+    )
     .filter(id => id >= 0)
     .to(output('unpaid'))
   checked
-    .join('paid-orders', paid, within('1h'), ({ id }, { order }) => (id === order ? id : -1))
+    .join('paid-orders', paid, within('1h', { grace: 0 }), ({ id }, { order }) => (id === order ? id : -1))
     .filter(id => id >= 0)
     .to(output('paid'))
   application

@@ -6,7 +6,8 @@ import { first, others, second, setUp, words } from './stage.ts'
 
 /**
  * The time that a dozen records in each of two partitions wait for the application, one after the other. The
- * time of their writes does not count, because a follower's disk may stall at random.
+ * time of their writes does not count, because a follower's disk may stall at random. Nor does the longest wait,
+ * because such a stall can also hit a commit.
  */
 async function timeWith(side: 'nothing' | 'a global table' | 'a standby replica'): Promise<number> {
   const { run, send, world, results } = await setUp((application, report) => {
@@ -22,14 +23,14 @@ async function timeWith(side: 'nothing' | 'a global table' | 'a standby replica'
   await world.pass(10_000)
   for (const { tasks } of instances)
     assert.deepEqual([tasks.running.size, tasks.standbys.length], [1, options.standbys])
-  let waitedMs = 0
+  const waitsMs: number[] = []
   for (let i = 0; i < 12; i++) {
     await send(...[0, 1].map(partition => ({ topic: words.name, partition, key: `${partition}`, value: '' })))
     const writtenMs = world.nowMs
     await world.until('both are processed', 10_000, () => results.length === 2 * (i + 1))
-    waitedMs += world.nowMs - writtenMs
+    waitsMs.push(world.nowMs - writtenMs)
   }
-  return waitedMs
+  return waitsMs.reduce((a, b) => a + b) - Math.max(...waitsMs)
 }
 
 test('a global table or a standby replica does not delay the main flow', async () => {

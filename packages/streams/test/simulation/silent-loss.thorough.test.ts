@@ -1,4 +1,4 @@
-// The best-known ways in which results go missing cause a warning.
+// The best-known ways in which results go missing cause a warning, if the application tolerates them.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { crc32 } from 'node:zlib'
@@ -9,6 +9,7 @@ import { Disk } from './disk.ts'
 import { first, others, setUp, words } from './stage.ts'
 
 const partitions = 6
+const tolerant = { tolerate: ['different-partitioners', 'split-keys'] } as const
 const customers = Array.from({ length: 60 }, (_, i) => `customer-${i}`)
 const placements = {
   java: () => ({}),
@@ -36,7 +37,7 @@ async function joining(table: Placement, stream: Placement, isRepartitioned = fa
   )
   const disk = new Disk()
   await stage.send(...recordsOf(others.name, table))
-  const instance = await stage.run(first, {}, disk)
+  const instance = await stage.run(first, tolerant, disk)
   await stage.world.pass(6_000)
   await stage.send(...recordsOf(words.name, stream))
   await stage.world.pass(1_000)
@@ -52,7 +53,7 @@ test('a join warns once if librdkafka has partitioned the table’s topic, even 
     /topic 'others' .* Java's partitioner .* joins with 'words' .* partitioner=murmur2_random/,
   )
   await instance.stop()
-  await run(first, {}, disk)
+  await run(first, tolerant, disk)
   await send(...recordsOf(words.name, 'java'))
   await world.pass(6_000)
   assert.deepEqual(warnings, [warnings[0], warnings[0]])
@@ -67,7 +68,7 @@ for (const isRepartitioned of [false, true])
     }, 2)
     await during(world, 'the growth', new Admin(admin).createPartitions(others.name, 3))
     await world.pass(1_000)
-    await run(first)
+    await run(first, tolerant)
     assert.equal(warnings.length, isRepartitioned ? 0 : 1)
     for (const warning of warnings)
       assert.match(warning, /step 'counts' .* 'words' \(2 partitions\) and 'others' \(3\).*\.repartition/)
@@ -103,7 +104,7 @@ async function clicks() {
     application
       .stream(words)
       .groupByKey()
-      .window(tumbling('1h'))
+      .window(tumbling('1h', { grace: 0 }))
       .count('counts')
       .toStream()
       .peek(n => report(`${n}`)),

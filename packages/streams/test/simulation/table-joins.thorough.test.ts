@@ -269,6 +269,7 @@ for (const creator of ['this release', 'an earlier release'])
     )
     const configs = { 'segment.bytes': '52428800' }
     await manage(admin => admin.alterConfigs({ type: 'topic', name: others.name }, configs))
+    await manage(admin => admin.createTopics([{ name: 'app-rows-changelog', partitions: 1, configs }]))
     if (creator === 'an earlier release')
       await manage(admin => admin.createTopics([{ name: 'app-rows-repartition', partitions: 1, configs }]))
     // The batch of this record is a few bytes below the brokers' limit of 1,048,588.

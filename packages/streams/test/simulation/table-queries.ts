@@ -255,7 +255,7 @@ export const tableQueries: Readonly<Record<string, Query>> = {
     stream: sales =>
       sales
         .groupBy(productOf)
-        .window(session('30m', { emit: 'close', idle: 200 }))
+        .window(session('30m', { grace: 0, emit: 'close', idle: 200 }))
         .count('long-visits')
         .toStream()
         .map((count, { key }) => [key, count!]),

@@ -43,9 +43,9 @@ function shop({ app, session, text, topic, tumbling }: Release): present.App {
       .to(results)
   write(
     'revenue',
-    orders.window(tumbling('4s', { emit: 'close' })).reduce('revenue', (a, b) => a + b),
+    orders.window(tumbling('4s', { grace: 0, emit: 'close' })).reduce('revenue', (a, b) => a + b),
   )
-  write('visit', orders.window(session('1500ms', { emit: 'close' })).count('visits'))
+  write('visit', orders.window(session('1500ms', { grace: 0, emit: 'close' })).count('visits'))
   orders
     .count('recent', { expireAfter: '1d' })
     .toStream()
@@ -59,20 +59,25 @@ async function start(
   { site, warnings }: { site: BrokerSite; warnings: string[] },
   release: Release,
   { topology }: present.App,
-  guarantee: 'at-least-once' | 'exactly-once',
+  guarantee: 'at-least-once' | 'exactly-once' | undefined,
   { address, disk }: { address: string; disk: Disk },
 ): Promise<() => Promise<void>> {
   const process = new Process(address, address, site)
   const onEvent = (event: present.StreamsEvent) => event.type === 'warning' && warnings.push(event.message)
-  const options = { ...process.clusterOptions, guarantee, sessionTimeout: 2_000, onEvent }
+  const options = {
+    ...process.clusterOptions,
+    ...(guarantee && { guarantee }),
+    sessionTimeout: 2_000,
+    onEvent,
+  }
   const instance = new release.Instance(topology, options, foldersOn(disk, 0, process))
   instance.done.catch((error: Error) => site.problems.push(error.message))
   await during(site.world, 'the start', instance.start())
   return () => during(site.world, 'the stop', instance.close())
 }
 
-for (const guarantee of ['at-least-once', 'exactly-once'] as const)
-  test(`with ${guarantee}, a rolling upgrade gives every result once`, {
+for (const guarantee of [undefined, 'at-least-once', 'exactly-once'] as const)
+  test(`with ${guarantee ?? 'the default guarantee of each release'}, a rolling upgrade gives every result once`, {
     skip: checkout === undefined && 'PREVIOUS names no checkout',
   }, async () => {
     const { world, site, send, at, manage, recordsOf, warnings } = await shopStage(() => {}, partitions)
@@ -148,7 +153,7 @@ for (const guarantee of ['at-least-once', 'exactly-once'] as const)
         )
         .peek(price => results.push(price))
         .groupByKey()
-        .window(tumbling('1d'))
+        .window(tumbling('1d', { grace: 0 }))
         .count('counts')
         .toStream()
         .peek(count => results.push(`${count}`))
@@ -178,3 +183,84 @@ for (const guarantee of ['at-least-once', 'exactly-once'] as const)
     assert.deepEqual(results, ['a', '1', 'b', '1', 'a', '2', 'a', '3', 'b', '4'])
     assert.deepEqual([site.problems, warnings], [[], []])
   })
+
+/** Each step runs a release on one of several folders. Retention empties the table's topic after the steps that say so. */
+const histories: Record<string, readonly (readonly ['older' | 'newer', folder: string, expires?: true])[]> = {
+  'in place': [
+    ['older', 'a', true],
+    ['newer', 'a', true],
+    ['newer', 'b'],
+  ],
+  'without its folder': [
+    ['older', 'a'],
+    ['newer', 'b', true],
+    ['newer', 'c'],
+  ],
+  'and a rollback in place': [
+    ['newer', 'a', true],
+    ['older', 'a', true],
+    ['newer', 'a', true],
+    ['newer', 'b'],
+  ],
+  'and a rollback elsewhere': [
+    ['newer', 'a', true],
+    ['older', 'b'],
+    ['newer', 'b', true],
+    ['newer', 'c'],
+  ],
+  'and a rollback without any folder': [
+    ['newer', 'a', true],
+    ['older', 'b'],
+    ['newer', 'c', true],
+    ['newer', 'd'],
+  ],
+  'elsewhere, before the old folder returns': [
+    ['older', 'a', true],
+    ['newer', 'b'],
+    ['newer', 'a', true],
+    ['newer', 'c'],
+  ],
+}
+
+for (const [name, steps] of Object.entries(histories))
+  for (const guarantee of [undefined, 'at-least-once'] as const)
+    test(`a table keeps its rows through an upgrade ${name}, with ${guarantee ?? 'default options'}`, {
+      skip: checkout === undefined && 'PREVIOUS names no checkout',
+    }, async () => {
+      const stage = await shopStage(() => {})
+      const { world, site, send, expire, results } = stage
+      const releases = { older: await previous(), newer: { ...present, Instance } }
+      const disks = new Map(steps.map(([, folder]) => [folder, new Disk()]))
+      const expected = new Map<string, string | null>()
+      const write = (key: string, value: string | null) => {
+        expected.set(key, value)
+        return send({ topic: others.name, key, value })
+      }
+      for (const [i, [version, folder, expires]] of steps.entries()) {
+        const { app, text, topic } = releases[version]
+        const application = app('app')
+        application
+          .stream(topic(words.name, { value: text }))
+          .leftJoin(
+            'rows',
+            application.table(topic(others.name, { value: text })),
+            (_, row, key) => `${key} ${row}`,
+          )
+          .peek(result => results.push(result))
+        const machine = { address: first, disk: disks.get(folder)! }
+        const stop = await start(stage, releases[version], application, guarantee, machine)
+        // Each step adds two rows, changes one, and deletes one of the step before.
+        for (const key of [`kept-${i}`, `deleted-${i}`, 'changed']) await write(key, `${i}`)
+        await write(`deleted-${i - 1}`, null)
+        if (i === steps.length - 1)
+          await send(...expected.keys().map(key => ({ topic: words.name, key, value: '' })))
+        await world.pass(10_000)
+        await stop()
+        if (expires) await expire(others.name)
+      }
+      assert.deepEqual(
+        results,
+        Array.from(expected, ([key, value]) => `${key} ${value}`),
+      )
+      assert.deepEqual(site.problems, [])
+    })

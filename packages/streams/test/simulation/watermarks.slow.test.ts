@@ -23,7 +23,7 @@ async function counting() {
       application
         .stream(words)
         .groupBy(() => 'all')
-        .window(tumbling('1s', { emit: 'close' }))
+        .window(tumbling('1s', { grace: 0, emit: 'close' }))
         .count('counts')
         .toStream()
         .peek(count => report(`${count}`)),

@@ -100,12 +100,12 @@ export interface SimulatedCluster {
   replicationFactor?: number
 }
 
+const fixedReplication = { 'default.replication.factor': 3, 'min.insync.replicas': 2 }
+
 /** Small limits, so that rare events such as a new segment or an expired session happen often. */
 const smallLimits = {
   'zookeeper.session.timeout.ms': 1_500,
   'zookeeper.connection.timeout.ms': 60_000,
-  'default.replication.factor': 3,
-  'min.insync.replicas': 2,
   'offsets.topic.num.partitions': 1,
   'auto.create.topics.enable': 'false',
   'replica.lag.time.max.ms': 1_500,
@@ -114,12 +114,16 @@ const smallLimits = {
   'replica.high.watermark.checkpoint.interval.ms': 700,
   'log.segment.bytes': 4_000,
   'log.index.interval.bytes': 200,
+  'vivarium.journal.bytes': 16_000,
   'log.retention.check.interval.ms': 2_000,
   'log.flush.offset.checkpoint.interval.ms': 1_000,
   'leader.imbalance.check.interval.seconds': 3,
   'controller.socket.timeout.ms': 2_000,
   'controlled.shutdown.retry.backoff.ms': 200,
 }
+
+/** Opts out of syncing records before they are acknowledged. */
+export const withoutSyncs = { 'log.flush.interval.messages': Number.MAX_SAFE_INTEGER }
 
 /** Settings of brokers that share a remote store, which the test gives them. */
 export const tieredSettings = {
@@ -133,16 +137,26 @@ export const tieredSettings = {
   'log.segment.delete.delay.ms': 1_000,
 }
 
+interface ClusterOptions {
+  servers?: number
+  observers?: number
+  settings?: Settings
+  serverSettings?: Settings
+  /** Leaves `default.replication.factor` and `min.insync.replicas` unset. */
+  hasDefaultReplication?: boolean
+}
+
 /** Creates `count` brokers and their ZooKeeper servers, without starting any. */
-export function clusterOf(
-  count: number,
-  world: World,
-  options: { servers?: number; observers?: number; settings?: Settings; serverSettings?: Settings } = {},
-): SimulatedCluster {
-  const { servers = 1, observers = 0, serverSettings } = options
+export function clusterOf(count: number, world: World, options: ClusterOptions = {}): SimulatedCluster {
+  const { servers = 1, observers = 0, serverSettings, hasDefaultReplication } = options
   const quorum = observers > 0 && { standaloneEnabled: 'false' }
   const ensemble = ensembleOf(servers, world, { ...quorum, ...serverSettings }, { observers })
-  const settings = { 'zookeeper.connect': ensemble.connect, ...smallLimits, ...options.settings }
+  const settings = {
+    'zookeeper.connect': ensemble.connect,
+    ...(!hasDefaultReplication && fixedReplication),
+    ...smallLimits,
+    ...options.settings,
+  }
   const brokers = Array.from({ length: count }, (_, i) => new SimulatedBroker(i + 1, world, settings))
   return { world, ensemble, brokers }
 }

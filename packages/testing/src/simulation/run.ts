@@ -1,3 +1,4 @@
+import { type SchemaRegistry, schemasInMemory } from '@vivarium/kafka-client/internal'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import { World } from '@vivarium/simulator/internal'
 import { Actor, context, realGlobal } from './actor.ts'
@@ -26,6 +27,7 @@ export class Run {
   readonly history = new History()
   readonly supervisor = new Supervisor(this)
   readonly http = new HttpServices()
+  readonly schemas: SchemaRegistry = schemasInMemory()
   readonly realWork = new RealWork()
   readonly losses = new Losses()
   /**

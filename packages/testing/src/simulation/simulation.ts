@@ -1,4 +1,5 @@
 import { Admin, Producer, type Topic } from '@vivarium/kafka-client'
+import type { SchemaRegistry } from '@vivarium/kafka-client/internal'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { sleep } from '@vivarium/platform'
 import { KafkaState, type NewTopic } from '../kafka-state.ts'
@@ -68,6 +69,13 @@ export interface Simulation {
    * sim.http('https://payments.example', async request => Response.json(charge(await request.json())))
    */
   http(origin: string, handler: HttpHandler, options?: { faults?: readonly CallFault[] }): void
+  /**
+   * Stands in for every registry that a program names with `schemaRegistry(url)`, unless `http` answers that address.
+   * A format that is declared without a schema needs one here.
+   *
+   * @example sim.schemas.register('names-value', '"string"')
+   */
+  readonly schemas: SchemaRegistry
   /**
    * Creates a topic. Does nothing if it exists.
    *
@@ -278,5 +286,5 @@ export function simulationOf(test: Actor): Simulation {
       return (method as (...args: unknown[]) => unknown)(...args)
     },
   ])
-  return Object.fromEntries(guarded)
+  return { ...Object.fromEntries(guarded), schemas: run.schemas }
 }

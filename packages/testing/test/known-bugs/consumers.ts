@@ -155,7 +155,8 @@ export const consumerBugs: Record<string, KnownBug> = {
           for (;;)
             for (const { value } of await consumer.poll(1_000)) await payments.charge(`${value}`, `${value}`)
         } finally {
-          if (!isFixed) await consumer.close()
+          if (!isFixed) await consumer.commit()
+          await consumer.close()
         }
       }),
   },

@@ -9,8 +9,8 @@
  *     /queues/mails/qn-0000000007     deleted  ┐ in one multi
  *     /queues/mails.receipt-<uuid>    created  ┘ and deleted as soon as the client knows the outcome
  *
- * The receipt is a sibling of the recipe's znode, because Curator and earlier releases of this client would
- * mistake a child for an item or a setting. Recipes that list children leave receipts out.
+ * The receipt is a sibling of the recipe's znode, because Curator would mistake a child for an item or a
+ * setting. Recipes that list children leave receipts out.
  *
  * Invariants:
  * - A missing receipt proves something only in the session that would own it. If the session has expired, or

@@ -220,8 +220,8 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
         )
       const text = codec.encode(value)
       const { problem } = codec.decode(text)
-      // For backward compatibility, any text may be written to a string, number or boolean setting that has
-      // no schema. Readers ignore an invalid value and log a warning.
+      // Any text may be written to a string, number or boolean setting that has no schema. Readers ignore
+      // an invalid value and log a warning.
       if (problem !== undefined && !codec.isSimple) throw new TypeError(`the new value of ${path} ${problem}`)
       texts.set(path, text)
     }

@@ -3,8 +3,8 @@ import type { FormerNames } from '@vivarium/platform/internal'
 import type { Identity } from './acl.ts'
 
 /**
- * Returns the identities that a client's certificate proves: its name, and the name that releases before 0.4
- * gave it. An ACL with the scheme `auth` stores both, so that its znode is accessible on either release.
+ * Returns the identities that a client's certificate proves: its name, and its former name, which stored
+ * ACLs may hold. An ACL with the scheme `auth` stores both.
  */
 export function certificateIdentities(
   { peerName, formerPeerName }: Connection,

@@ -22,7 +22,7 @@ export const accessKeys = {
   letAnySaslUserDoX: string({ default: null, about: 'A name that stands for every SASL user in ACLs.' }),
   'java.security.auth.login.config': string({ default: null, about: 'JAAS file with the users or the keytab for SASL. Apache ZooKeeper takes it from a JVM flag.' }),
   'sasl.serverconfig': string({ default: null, about: 'Section of the JAAS file that authenticates clients; default: Server.' }),
-  'fips-mode': boolean({ default: false, about: 'Whether to refuse to start if clients or members would authenticate with DIGEST-MD5. An explicit false also turns on ssl.quorum.clientHostnameVerification, as in Apache ZooKeeper.' }),
+  'fips-mode': boolean({ default: false, about: 'Whether to refuse to start if clients or members would authenticate with DIGEST-MD5.' }),
   allowSaslFailedClients: boolean({ default: false, about: 'Whether a client whose SASL authentication fails may continue unauthenticated.' }),
   sessionRequireClientSASLAuth: boolean({ default: false, about: 'Whether a client must authenticate with SASL before its first request.' }),
   'enforce.auth.enabled': boolean({ default: false, about: 'Whether a client must authenticate with one of enforce.auth.schemes before its first request.' }),

@@ -144,6 +144,27 @@ const byName = new Map(
   ),
 )
 
+/** The commands that only report health and figures. The others name znodes, clients or settings, or reset figures. */
+const figures: ReadonlySet<string> = new Set([
+  'dirs',
+  'get_trace_mask',
+  'is_read_only',
+  'last_snapshot',
+  'leader',
+  'monitor',
+  'observers',
+  'ruok',
+  'server_stats',
+  'voting_view',
+  'watch_summary',
+])
+
+/** Whether a command, by its name or an alias, exists and reveals more than health and figures. */
+export function isConfidential(asked: string): boolean {
+  const name = byName.get(asked)
+  return name !== undefined && !figures.has(name)
+}
+
 /** Runs one of Apache's commands, and reports errors in Apache's words. */
 export async function answerCommand(asked: string, view: AdminView): Promise<Fields> {
   const name = byName.get(asked)

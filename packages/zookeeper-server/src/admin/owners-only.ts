@@ -67,7 +67,8 @@ export class CommandGuard {
     if (!this.#ownsEverything(identities))
       return this.refuse(403, 'All permissions on the znode / are required')
     const enabled = `admin.${this.#command}.enabled` as const
-    if (!values[enabled]) return this.refuse(503, `${enabled} is false`)
+    if (!values[enabled])
+      return this.refuse(503, `${enabled} is false. Fix: give / an ACL, and then set it to true`)
     const waitMs = this.#usedMs + values['admin.rateLimiterIntervalInMS'] - this.#clock.monotonicMs()
     if (waitMs <= 0) return null
     this.#server.stats.rateLimited[this.#command]++

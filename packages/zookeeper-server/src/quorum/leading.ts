@@ -3,6 +3,7 @@ import { background, type Connection, Fifo, type Listener, sleep, type Timer } f
 import { firstCount } from '@vivarium/platform/internal/base'
 import { Leader, type Reconfiguration, type Sid } from '@vivarium/zab'
 import { counterOf, errorCode, formatZxid, type ReconfigRequest } from '@vivarium/zookeeper-protocol'
+import { epochRequestPath, requestedEpoch } from '@vivarium/zookeeper-protocol/internal'
 import {
   type Configuration,
   configurationIn,
@@ -74,11 +75,12 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
     this.#ended = new Promise(resolve => {
       this.#end = resolve
     })
+    const minEpoch = requestedEpoch(context.database.tree.nodes.get(epochRequestPath)?.data)
     const own = {
       acceptedEpoch: epochs.accepted,
       currentEpoch: epochs.current,
       lastZxid: context.database.lastLoggedZxid,
-      seenEpoch: epochs.seen,
+      seenEpoch: minEpoch > epochs.seen ? minEpoch - 1n : epochs.seen,
     }
     const fail = (error: Error) => context.onFailure(error)
     this.#learners = new Learners(context, this, sid => this.#leader.learnerGone(sid))

@@ -10,6 +10,7 @@ import {
 import {
   deleteContainerRequest,
   encode,
+  epochOf,
   errorCode,
   extensionOpCode,
   formatZxid,
@@ -17,7 +18,13 @@ import {
   type ReconfigRequest,
   reconfigRequest,
 } from '@vivarium/zookeeper-protocol'
-import { describeSequence, lastSequenceNumber, sequenceRemedy } from '@vivarium/zookeeper-protocol/internal'
+import {
+  describeSequence,
+  epochRequestPath,
+  lastSequenceNumber,
+  requestedEpoch,
+  sequenceRemedy,
+} from '@vivarium/zookeeper-protocol/internal'
 import { mayReconfigure } from '../access/authentication.ts'
 import { budgets } from '../budgets.ts'
 import { ClientConnection } from '../clients/connection.ts'
@@ -52,6 +59,8 @@ export interface Quorum {
   afterOutstanding(onSynced: () => void): void
   /** Calls `onConfirmed` when it is certain that no newer leader existed at the time of the call. */
   afterConfirmation(onConfirmed: () => void): void
+  /** Steps down, so that an election starts a new epoch. A standalone server has no elections. */
+  leave?(reason: string): void
 }
 
 /** The role of a leader or a standalone server. Orders all writes and expires sessions. */
@@ -248,9 +257,21 @@ export class Ordering extends Serving {
     this.#preparer.applied(zxid)
     this.#answer(prepared, result)
     announce?.(zxid, entry, nextLeader)
+    const { txn } = prepared
+    if ((txn.type === 'create' || txn.type === 'setData') && txn.path === epochRequestPath)
+      this.#raiseEpoch(requestedEpoch(txn.data), zxid)
     if (this.#onSettled === null || this.#inFlight.length + this.#unapplied.length > 0) return
     this.#onSettled()
     this.#onSettled = null
+  }
+
+  /** In an ensemble, the next leader finds the request in its tree, and chooses its epoch accordingly. */
+  #raiseEpoch(epoch: bigint, requestZxid: bigint): void {
+    if (epoch <= epochOf(requestZxid)) return
+    const reason = `${epochRequestPath} asks for epoch ${epoch}`
+    this.log.info(`Starting a new epoch, because ${reason}`)
+    if (this.#quorum.leave !== undefined) this.#quorum.leave(reason)
+    else this.#requests.add(() => this.#preparer.skipToEpoch(epoch))
   }
 
   /** Returns the committed transactions that are not completely applied yet. */

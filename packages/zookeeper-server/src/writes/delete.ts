@@ -32,7 +32,7 @@ export function deleteOne(
 
 /**
  * Deletes a znode and all its descendants. The deletion is expressed as a multi transaction, so that all
- * servers can apply it, including Apache's servers and earlier releases.
+ * servers can apply it, including Apache's.
  */
 export function deleteRecursively(
   { request, zxid }: OrderedWrite,
@@ -64,7 +64,7 @@ export function deleteExpired(
   path: string,
   { checks, pending, options }: WriteContext,
 ): Txn {
-  // Only the leader may ask for this, but followers of older releases forward it for any client.
+  // Only the leader may ask for this, but a follower may forward it for any client.
   if (request.owner !== null) throw new Refusal(errorCode.NOAUTH)
   if (parentOf(path) === null || systemPaths.has(path)) throw new Refusal(errorCode.BADARGUMENTS)
   const node = checks.existing(path)

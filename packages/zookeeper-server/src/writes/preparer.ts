@@ -121,6 +121,11 @@ export class Preparer {
     return this.#encode({ request, zxid, wallMs }, this.#closeTxn(paths))
   }
 
+  /** Gives the next transaction the first zxid of a later epoch. Only a standalone server may do that. */
+  skipToEpoch(epoch: bigint): void {
+    if (epoch << 32n > this.#lastZxid) this.#lastZxid = epoch << 32n
+  }
+
   #nextZxid(): bigint {
     // `asIntN` lets the compiler add in a register, which is faster than a call into the runtime.
     this.#lastZxid = BigInt.asIntN(64, this.#lastZxid + 1n)

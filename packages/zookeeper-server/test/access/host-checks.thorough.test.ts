@@ -8,7 +8,7 @@ import { nodeNetwork } from '@vivarium/platform/node'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { Processes } from '../../../test-support/src/quorum-processes.ts'
 import { until } from '../../../test-support/src/until.ts'
-import { hostCheckWarnings } from '../../src/tls-settings.ts'
+import { missingChecks } from '../../src/tls-settings.ts'
 
 const times = { from: new Date(Date.now() - 86_400_000), until: new Date(Date.now() + 86_400_000) }
 const authority = makeCertificate({ name: 'authority', ...times })
@@ -60,9 +60,8 @@ async function closedFor(certificate: Issued, port: number): Promise<void> {
   })
 }
 
-test('with clientHostnameVerification, an observer needs a certificate for its own host', async () => {
+test('by default, an observer needs a certificate for its own host', async () => {
   await using ensemble = await ensembleOf([member, named, application], {
-    'ssl.quorum.clientHostnameVerification': 'true',
     portUnification: 'true',
   })
   for (const id of [1, 2]) ensemble.start(id)
@@ -79,17 +78,16 @@ test('with clientHostnameVerification, an observer needs a certificate for its o
   assert.match(ensemble.output(1), /Using TLS encrypted quorum communication/)
 })
 
-test('without the setting, such an observer is admitted with one warning, and clients can be checked too', async () => {
+test('without clientHostnameVerification, such an observer is admitted, and clients can be checked too', async () => {
   await using ensemble = await ensembleOf([member, application], {
     'client.portUnification': 'true',
     'ssl.clientHostnameVerification': 'true',
+    'ssl.quorum.clientHostnameVerification': 'false',
   })
   for (const id of [1, 2]) ensemble.start(id)
   await ensemble.serving([1, 2])
   await closedFor(application, ensemble.port(1))
   await logged(ensemble, 1, /Refused .*CN=app.* set ssl.clientHostnameVerification=false/)
-  const warning = /Admitted \/127.0.0.1 .*CN=app.* set ssl.quorum.clientHostnameVerification=true/g
-  assert.equal(ensemble.output(1).match(warning)?.length, 1)
   const network = withTls(nodeNetwork, { client: () => tlsOf(named) })
   await using client = await ZooKeeper.connect(`127.0.0.1:${ensemble.port(1)}`, { network })
   await client.create('/admitted')
@@ -101,13 +99,18 @@ test('the log names the fix if a server line has a host that the certificate lac
   await logged(ensemble, 2, /does not match the host name. Fix: .*ssl.quorum.hostnameVerification=false/)
 })
 
-test('a host check that is asked for in vain causes a warning', () => {
+test('a host check that is asked for in vain stops the start', () => {
   const key = 'ssl.quorum.clientHostnameVerification'
-  const warningsOf = (settings: Record<string, string>) =>
-    hostCheckWarnings(new Map(Object.entries(settings).map(([key, value]) => [key, { value, where: 'f' }])))
-  assert.deepEqual(warningsOf({ [key]: 'TRUE', 'ssl.hostnameVerification': 'false' }), [])
-  assert.deepEqual(warningsOf({ [key]: 'yes' }), [`f: ${key}=yes has no effect: it must be true or false`])
-  assert.deepEqual(warningsOf({ [key]: 'true', 'ssl.quorum.hostnameVerification': 'false' }), [
-    `f: ${key}=true has no effect, because ssl.quorum.hostnameVerification is false`,
-  ])
+  const problemsOf = (settings: Record<string, string>) =>
+    missingChecks(
+      new Map(Object.entries(settings).map(([key, value]) => [key, { value, where: 'f' }])),
+      'ssl.quorum.',
+    ).join()
+  assert.equal(problemsOf({ [key]: 'TRUE', 'ssl.hostnameVerification': 'false' }), '')
+  assert.equal(problemsOf({ 'ssl.quorum.hostnameVerification': 'false' }), '')
+  assert.match(problemsOf({ [key]: 'yes' }), /=yes is not a boolean/)
+  assert.match(
+    problemsOf({ [key]: 'true', 'ssl.quorum.hostnameVerification': 'false' }),
+    /asks for a check that ssl.quorum.hostnameVerification=false turns off/,
+  )
 })

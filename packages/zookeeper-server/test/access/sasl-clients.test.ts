@@ -190,11 +190,11 @@ test('a server does not start if its settings require security that it lacks', a
   assert.doesNotMatch(zookeeper.lines.join(''), /has no effect/)
 })
 
-test('DIGEST-MD5 works by default, with a warning unless fips-mode is false, which Apache’s servers need', async () => {
+test('DIGEST-MD5 works without a warning, also with fips-mode=false, which Apache’s servers need', async () => {
   for (const config of [{}, { 'fips-mode': 'false' }]) {
     await using zookeeper = await withUsers(config)
     await using client = await WireClient.connect(zookeeper.port)
     assert.equal(await logIn(client, anna), errorCode.OK)
-    assert.equal(/WARN.*DIGEST-MD5.*fips-mode=false/.test(zookeeper.lines.join('')), !('fips-mode' in config))
+    assert.doesNotMatch(zookeeper.lines.join(''), /WARN.*DIGEST-MD5/)
   }
 })

@@ -140,10 +140,9 @@ test('with metricsProvider.httpsPort, only clients with a trusted certificate ge
   assert.equal(ensemble.output(1).match(/Started the Prometheus endpoint/g)?.length, 1)
 })
 
-test('the JVM’s flag for revocation checks, which 3.10 obeys, causes a warning unless ssl.crl overrules it', async () => {
+test('the JVM’s flag for revocation checks, which 3.10 obeys, stops the start unless ssl.crl overrules it', async () => {
   const flagged = { ...secure, 'com.sun.net.ssl.checkRevocation': 'true' }
-  await using warned = await startServer({ config: flagged })
-  assert.match(warned.lines.join(''), /revoked certificates are admitted/)
+  await assert.rejects(startServer({ config: flagged }), /revoked certificates would be trusted/)
   await using quiet = await startServer({ config: { ...flagged, 'ssl.crl': 'false' } })
   assert.doesNotMatch(quiet.lines.join(''), /revoked/)
 })

@@ -15,7 +15,8 @@ import { Processes } from '../../../test-support/src/quorum-processes.ts'
 import { WireClient } from '../../../test-support/src/wire-client.ts'
 import { servedCommands } from '../admin-commands.ts'
 
-const often = { 'admin.rateLimiterIntervalInMS': 0 }
+const enabled = { 'admin.snapshot.enabled': 'true', 'admin.restore.enabled': 'true' }
+const often = { ...enabled, 'admin.rateLimiterIntervalInMS': 0 }
 
 /** Returns the znodes below the root, and the data of /changed, as a client sees them. */
 async function stateOf({ port }: EmbeddedServer): Promise<string> {
@@ -92,7 +93,7 @@ test('a compressed snapshot can be restored', async () => {
 })
 
 test('an incomplete snapshot is refused with the reason, and clients are not affected', async () => {
-  await using zookeeper = await startServer()
+  await using zookeeper = await startServer({ config: enabled })
   await using admin = await servedCommands(zookeeper)
   await using client = await WireClient.connect(zookeeper.port)
   const snapshot = await snapshotOfThePast(zookeeper, admin)
@@ -120,7 +121,7 @@ test('an incomplete snapshot is refused with the reason, and clients are not aff
 })
 
 test('restoring needs all permissions on the root, and must be enabled', async () => {
-  await using zookeeper = await startServer({ config: { ...often, 'admin.restore.enabled': 'false' } })
+  await using zookeeper = await startServer({ config: { 'admin.snapshot.enabled': 'true' } })
   await using admin = await servedCommands(zookeeper)
   const snapshot = await snapshotOfThePast(zookeeper, admin)
   assert.equal((await admin.restore(snapshot, {})).status, 401)
@@ -193,7 +194,12 @@ test('if the disk is full, the server keeps its state', async () => {
 
 // Apache's servers restore a single member, which then differs from the others (ZOOKEEPER-4570).
 test('a member of an ensemble refuses a restore, and explains how to restore all members', async () => {
-  const config = { 'admin.enableServer': 'true', 'admin.serverAddress': '127.0.0.1', 'admin.serverPort': 0 }
+  const config = {
+    ...enabled,
+    'admin.enableServer': 'true',
+    'admin.serverAddress': '127.0.0.1',
+    'admin.serverPort': 0,
+  }
   await using ensemble = await Processes.configure(3, { config })
   for (const id of [1, 2, 3]) ensemble.start(id)
   const leader = await ensemble.serving([1, 2, 3])

@@ -8,9 +8,19 @@ import { WireClient } from '../../../test-support/src/wire-client.ts'
 import { servedCommands } from '../admin-commands.ts'
 
 const digest = { scheme: 'digest', id: 'u:Jq7wMyA/w2Vd5WIDAKdu4OIIFEQ=' }
+const enabled = { 'admin.snapshot.enabled': 'true' }
+
+test('by default, a made-up password neither downloads nor replaces the znodes', async () => {
+  await using zookeeper = await startServer()
+  await using admin = await servedCommands(zookeeper)
+  const refused = await admin.snapshot()
+  assert.equal(refused.status, 503)
+  assert.match(await refused.text(), /admin\.snapshot\.enabled is false/)
+  assert.match((await admin.restore(Buffer.alloc(0))).error!, /admin\.restore\.enabled is false/)
+})
 
 test('a new server can start from a snapshot of the AdminServer', async () => {
-  await using zookeeper = await startServer()
+  await using zookeeper = await startServer({ config: enabled })
   await using client = await WireClient.connect(zookeeper.port)
   await client.create('/kept', 'x')
   await using admin = await servedCommands(zookeeper)
@@ -31,7 +41,7 @@ test('a new server can start from a snapshot of the AdminServer', async () => {
 
 // CVE-2025-58457: one permission on the root was enough.
 test('only a user with all permissions on the root gets a snapshot', async () => {
-  await using zookeeper = await startServer({ config: { 'admin.rateLimiterIntervalInMS': 0 } })
+  await using zookeeper = await startServer({ config: { ...enabled, 'admin.rateLimiterIntervalInMS': 0 } })
   await using admin = await servedCommands(zookeeper)
   await using client = await WireClient.connect(zookeeper.port)
   const allow = async (perms: number) => {

@@ -176,12 +176,52 @@ describe('the Helm chart', { skip }, () => {
     })
   })
 
-  test('the schema registry of a secure cluster stays open unless asked, and the first Job warns of that', async () => {
-    const open = await resourcesOf({ ...everything, registry: {} })
-    assert.equal(variablesOf(open.get('Deployment/kafka-registry')).SCHEMA_REGISTRY_LISTENERS, undefined)
-    assert.match(variablesOf(open.get('Job/kafka-resize')).VIVARIUM_RELEASE!, /schema registry is open/)
-    const closed = await resourcesOf(everything)
-    assert.match(variablesOf(closed.get('Job/kafka-resize')).VIVARIUM_RELEASE!, /"warnings":\[\]/)
+  test('the schema registry of a cluster with passwords demands a login, over TLS if there is a certificate', async () => {
+    for (const [tls, listeners] of [
+      [everything.tls, 'https://0.0.0.0:8081'],
+      [{}, undefined],
+    ] as const) {
+      const closed = await resourcesOf({ ...everything, tls, registry: {} })
+      const variables = variablesOf(closed.get('Deployment/kafka-registry'))
+      assert.equal(variables.SCHEMA_REGISTRY_AUTHENTICATION_METHOD, 'BASIC')
+      assert.equal(variables.SCHEMA_REGISTRY_LISTENERS, listeners)
+      assert.match(variablesOf(closed.get('Job/kafka-resize')).VIVARIUM_RELEASE!, /"warnings":\[\]/)
+    }
+  })
+
+  test('a registry that is opened explicitly stays as it was, and the first Job warns of that', async () => {
+    for (const values of [everything, { tls: everything.tls }]) {
+      const open = await resourcesOf({ ...values, registry: { authentication: false } })
+      const variables = variablesOf(open.get('Deployment/kafka-registry'))
+      assert.equal(variables.SCHEMA_REGISTRY_AUTHENTICATION_METHOD, 'NONE')
+      assert.equal(variables.SCHEMA_REGISTRY_LISTENERS, undefined)
+      assert.match(variablesOf(open.get('Job/kafka-resize')).VIVARIUM_RELEASE!, /schema registry is open/)
+    }
+  })
+
+  test('values that would leave ZooKeeper or the registry open beside protected brokers are refused', async () => {
+    const { tls, sasl } = everything
+    const broker = { config: { 'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer' } }
+    const withoutRegistry = { tls, registry: { enabled: false } }
+    for (const values of [
+      { sasl },
+      { broker },
+      { sasl, tls, zookeeper: { config: { 'ssl.clientAuth': 'none' } } },
+      { ...withoutRegistry, broker },
+    ]) {
+      await assert.rejects(render(values), /ZooKeeper .* Fix: set networkPolicy.enabled=true/)
+      const closed = await resourcesOf({ ...values, networkPolicy: { enabled: true } })
+      assert.equal(closed.get('NetworkPolicy/kafka-zookeeper').spec.ingress.length, 1, 'only its own pods')
+    }
+    await assert.rejects(render({ tls }), /schema registry has no logins/)
+    const registry = { tls: true, config: { 'ssl.client.authentication': 'REQUIRED' } }
+    for (const values of [
+      { tls, sasl },
+      { tls, registry },
+      withoutRegistry,
+      { tls: { ...tls, clientAuth: 'none' } },
+    ])
+      assert.ok((await resourcesOf(values)).has('StatefulSet/kafka-broker'))
   })
 
   test('adding a broker changes neither a running pod nor the certificate', async () => {
@@ -242,11 +282,6 @@ describe('the Helm chart', { skip }, () => {
     assert.deepEqual(JSON.parse(CONFIG_EXTRA!), { canary: true, restartSeconds: 120 })
   })
 
-  test('a new ZooKeeper pod is not ready before DNS caches have dropped its old address', async () => {
-    const { spec } = (await resourcesOf({})).get('StatefulSet/kafka-zookeeper')
-    assert.equal(spec.template.spec.containers[0].readinessProbe.initialDelaySeconds, 40)
-  })
-
   test('a Helm rollback drains brokers even if draining is disabled for upgrades', async () => {
     const resources = await resourcesOf({ broker: { drainOnScaleDown: false, rebalanceOnScaleUp: false } })
     const jobs = [...resources.values()].filter(({ kind }) => kind === 'Job')
@@ -256,7 +291,11 @@ describe('the Helm chart', { skip }, () => {
 
   test('all brokers can advertise one host, which the certificate then covers', async () => {
     for (const [host, field] of Object.entries({ localhost: 'dnsNames', '192.0.2.7': 'ipAddresses' })) {
-      const resources = await resourcesOf({ tls: everything.tls, external: { ...nodePorts, host } })
+      const resources = await resourcesOf({
+        registry: { enabled: false },
+        tls: everything.tls,
+        external: { ...nodePorts, host },
+      })
       const { KAFKA_ADVERTISED_LISTENERS } = variablesOf(resources.get('StatefulSet/kafka-broker'))
       assert.equal(KAFKA_ADVERTISED_LISTENERS!.split(',')[1], `EXTERNAL://${host}:{30094+id}`)
       assert.ok(resources.get('Certificate/kafka-tls').spec[field].includes(host))

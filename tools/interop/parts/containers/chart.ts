@@ -37,6 +37,7 @@ const tlsValues = {
   ...plainValues,
   tls: { existingSecret: 'vivarium-tls' },
   monitor: { existingSecret: 'monitoring' },
+  registry: { enabled: false },
   external: { enabled: true, domain: 'kafka.example.com' },
 }
 
@@ -55,6 +56,7 @@ export async function plainManifests(): Promise<Record<string, string>> {
     ]),
     'tls.yaml': manifestOf(internal, [
       'The cluster with mutual TLS and an external listener; see kustomization.yaml.',
+      'It has no schema registry, which would have no logins.',
     ]),
     'external.yaml': manifestOf(external, [
       'Clients connect to each broker directly. Point broker-N.EXTERNAL_DOMAIN at these load balancers.',

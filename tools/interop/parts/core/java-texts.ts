@@ -7,6 +7,7 @@ import { commitPrinter } from '../../../../packages/cli/src/commands/apache/kafk
 import { doubleText, floatText } from '../../../../packages/cli/src/kafka-tools/java-numbers.ts'
 import { parseDateTime, parseDuration } from '../../../../packages/cli/src/kafka-tools/offset-reset.ts'
 import { topicFilter } from '../../../../packages/cli/src/kafka-tools/topic-names.ts'
+import { printed } from '../../../../packages/cli/test/printed.ts'
 import {
   encodeStored,
   offsetCommitKey,
@@ -224,9 +225,8 @@ export const syntaxes: Readonly<Record<string, Syntax>> = {
   commit: {
     cases: [commitOf(0, -1), commitOf(1, -1), commitOf(2, -1), commitOf(3, -1), commitOf(3, 4)],
     ours(key, [value]) {
-      const record = { topic: 't', partition: 0, offset: 0, timestamp: '', headers: [] }
       return String(
-        commitPrinter.print({ ...record, key: Buffer.from(key, 'hex'), value: Buffer.from(value!, 'hex') }),
+        printed(commitPrinter, { key: Buffer.from(key, 'hex'), value: Buffer.from(value!, 'hex') }),
       )
     },
   },

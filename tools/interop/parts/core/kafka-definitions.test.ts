@@ -117,7 +117,8 @@ function line(path: string, type: string, isNullable: boolean, tag: unknown, byD
 function declaredLines(fields: Fields, version: number, path = ''): string[] {
   return (Object.entries(fields) as [string, Field<unknown>][]).flatMap(([name, field]) => {
     const { since = 0, until = Infinity, tag, taggedSince = Infinity } = field.options
-    if (version < since || version > until) return []
+    // Tags from 20,000 on are Vivarium's additions, which Apache's readers skip.
+    if (version < since || version > until || (tag ?? 0) >= 20_000) return []
     const { nullableSince = Infinity, nullableUntil = Infinity } = field.options
     const inner = field.kind === 'array' ? field.element! : field
     const type = (inner === field ? '' : '[]') + inner.kind

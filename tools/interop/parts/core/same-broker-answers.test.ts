@@ -15,6 +15,8 @@ const seed = Number(process.env.SEED ?? 1)
 const steps = Number(process.env.STEPS ?? 3_000)
 
 const settings = [
+  // The defaults differ on purpose.
+  'log.flush.interval.messages=9223372036854775807',
   // Apache's brokers have no others in a cluster with ZooKeeper.
   'group.coordinator.rebalance.protocols=classic',
   'auto.create.topics.enable=false',

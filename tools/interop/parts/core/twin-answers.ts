@@ -36,6 +36,8 @@ const worded = new Set(['errorMessage', 'documentation', 'batchIndexErrorMessage
 const nothing: ReadonlySet<unknown> = new Set([-1, '', ZERO_UUID, null, inventedProducer])
 /** Settings of topics that Apache's brokers have only since Kafka 4. */
 const newSettings: ReadonlySet<unknown> = new Set(['errors.deadletterqueue.group.enable'])
+/** Both brokers get the same value for this setting, but its default differs on purpose. */
+const ownDefault = { name: 'log.flush.interval.messages', source: 5 }
 const noSession = 0
 const maxBatchBytes = 1024 * 1024
 
@@ -85,6 +87,7 @@ export class TwinAnswers {
     if (!isStruct(element)) return true
     const { name, topic, topicName, groupId, transactionalId } = element
     if (newSettings.has(name)) return false
+    if (name === ownDefault.name && element.source === ownDefault.source) return false
     const chapter = /^.-(\d+)$/.exec(String(name ?? topic ?? topicName ?? groupId ?? transactionalId))?.[1]
     return chapter === undefined || Number(chapter) === this.#chapter
   }

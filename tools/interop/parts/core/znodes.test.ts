@@ -6,7 +6,9 @@ import { BrokerProcess, until } from '../../brokers.ts'
 import { without } from '../../peers.ts'
 import { java, linesOf } from '../../programs.ts'
 
-test('a Vivarium broker creates the same znodes as Apache’s', { skip: without('apache-3.9') }, async () => {
+test('a Vivarium broker creates the same znodes as Apache’s, and adds only its generations', {
+  skip: without('apache-3.9'),
+}, async () => {
   // An expired session would change the epochs in one of the trees.
   const sessionTimeoutMs = 120_000
   const settings = [`zookeeper.session.timeout.ms=${sessionTimeoutMs}`]
@@ -29,7 +31,9 @@ test('a Vivarium broker creates the same znodes as Apache’s', { skip: without(
       return await readTree(zookeeper)
     }),
   )
-  assert.deepEqual(trees[0], trees[1])
+  const { '/brokers/generations': parent, '/brokers/generations/1': generations, ...common } = trees[0]!
+  assert.ok(parent !== undefined && generations !== undefined)
+  assert.deepEqual(common, trees[1])
 })
 
 async function makeTopic({ address }: BrokerProcess): Promise<void> {

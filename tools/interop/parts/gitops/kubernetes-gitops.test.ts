@@ -1,15 +1,14 @@
-// Upgrades, changes and scales a release of an earlier chart while a client writes: once in the phases of
+// Upgrades, changes and scales a release of the last released chart while a client writes: once in the phases of
 // Argo CD, and once with Helm.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
-import { hasRelease, loadRelease } from '../../engines/earlier-release.ts'
+import { lastRelease as commit, hasRelease, loadRelease } from '../../engines/earlier-release.ts'
 import { GitOps } from '../../engines/gitops.ts'
 import { startKubernetes } from '../../engines/kubernetes.ts'
 import { Release } from '../../engines/release.ts'
 import { prepareEngines, type Sandbox } from '../../engines/sandbox.ts'
 import { unsafeChangesTo } from '../../engines/unsafe-changes.ts'
 
-const commit = 'b7803c0b'
 const skip = (await hasRelease(commit))
   ? await prepareEngines('kubernetes', 'helm')
   : `this clone lacks the commit ${commit}`
@@ -26,6 +25,8 @@ const earlier = {
 const values = {
   ...earlier,
   image: { tag: 'latest' },
+  networkPolicy: { enabled: true },
+  registry: { ...earlier.registry, authentication: false },
   sasl: { ...earlier.sasl, users: [billing] },
   topics: [{ name: 'orders' }],
   acls: [{ principal: 'User:billing', topic: 'orders', operations: ['Read', 'Write'] }],

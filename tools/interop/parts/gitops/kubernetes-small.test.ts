@@ -23,6 +23,7 @@ describe('small releases', { skip }, () => {
       zookeeper: { replicas: 1 },
       broker: { replicas: 1 },
       sasl: { enabled: true },
+      networkPolicy: { enabled: true },
       registry: { enabled: false },
       monitor: { enabled: false },
       topics: [{ name: 'orders', partitions: 6 }],

@@ -114,7 +114,7 @@ describe('the chart on Kubernetes', { skip }, () => {
     const before = await identityOf(servers)
     const refusals: [object, RegExp][] = [
       [{ fullnameOverride: 'other' }, /start servers on empty volumes/],
-      [{ sasl: { enabled: true } }, /cut them off from each other/],
+      [{ sasl: { enabled: true }, networkPolicy: { enabled: true } }, /cut them off from each other/],
       [{ broker: { storage: { size: '200Gi' } } }, /cannot change the volumes/],
       [{ broker: { replicas: 2, drainOnScaleDown: false } }, /without draining it/],
       [{ broker: { replicas: 2 } }, /pre-upgrade hooks failed/],

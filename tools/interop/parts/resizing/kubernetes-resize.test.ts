@@ -1,15 +1,14 @@
-// Changes the number of ZooKeeper servers of a release that an earlier chart has installed, while clients of
+// Changes the number of ZooKeeper servers of a release that the last released chart has installed, while clients of
 // ZooKeeper and Kafka write.
 import assert from 'node:assert/strict'
 import { after, before, describe, test } from 'node:test'
 import { issueCertificate } from '../../engines/certificate.ts'
-import { hasRelease, loadRelease } from '../../engines/earlier-release.ts'
+import { lastRelease as commit, hasRelease, loadRelease } from '../../engines/earlier-release.ts'
 import { GitOps } from '../../engines/gitops.ts'
 import { startKubernetes } from '../../engines/kubernetes.ts'
 import { Release } from '../../engines/release.ts'
 import { prepareEngines, type Sandbox } from '../../engines/sandbox.ts'
 
-const commit = '2328e724'
 const skip = (await hasRelease(commit))
   ? await prepareEngines('kubernetes', 'helm')
   : `this clone lacks the commit ${commit}`
@@ -72,13 +71,6 @@ describe('resizing the ensemble', { skip }, () => {
       assert.match(answer, /Insufficient permission|Authentication is not valid/)
     })
 
-    test('a rollback to the earlier chart with another size is refused', async () => {
-      await assert.rejects(sandbox.run('helm rollback kafka 1 --timeout 5m'), /keep the size of the ensemble/)
-      // Helm leaves a refused rollback pending. The manual names this way out.
-      await sandbox.run('helm rollback kafka --wait --timeout 15m')
-      await assertSize(3)
-    })
-
     test('a change is refused while a member is down', async () => {
       await sandbox.run('kubectl cordon sandbox; kubectl delete pod kafka-zookeeper-1')
       const jobs = { tolerations: [{ operator: 'Exists' }] }
@@ -89,6 +81,11 @@ describe('resizing the ensemble', { skip }, () => {
       }
       await release.untilRolledOut()
       await assertSize(3)
+    })
+
+    test('a rollback to the last release with another size is a resize too', async () => {
+      await sandbox.run('helm rollback kafka 1 --wait --timeout 15m')
+      await assertSize(1)
     })
   })
 

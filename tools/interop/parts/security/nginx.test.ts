@@ -1,6 +1,7 @@
 // The dashboard behind a real nginx.
 import assert from 'node:assert/strict'
-import { globSync } from 'node:fs'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { Dashboard } from '@vivarium/dashboard'
 import { silentLog } from '@vivarium/platform'
@@ -8,6 +9,7 @@ import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform
 import { startCluster } from '@vivarium/testing'
 import { launchBrowser, openPage, shows, withoutBrowser } from '../../../../packages/cli/test/browser.ts'
 import { startNginx } from '../../../../packages/cli/test/nginx.ts'
+import { temporaryFolder } from '../../../../packages/test-support/src/embedded-server.ts'
 import { freePort } from '../../../../packages/test-support/src/free-ports.ts'
 import { program, without } from '../../peers.ts'
 import { runProgram } from '../../programs.ts'
@@ -35,14 +37,7 @@ for (const [name, [path, block]] of Object.entries(blocks))
       const port = await freePort()
       // Browsers resolve this name to the loopback address. To the dashboard it is a foreign host.
       const url = `http://tools.localhost:${port}${path}`
-      let token = ''
-      const log = {
-        ...silentLog,
-        named: () => log,
-        info(text: string) {
-          token ||= /token=(\S+)/.exec(text)?.[1] ?? ''
-        },
-      }
+      const tokenFile = join(parts.use(await temporaryFolder()).path, 'token')
       const dashboard = new Dashboard(
         {
           cluster: 'proxied',
@@ -51,21 +46,23 @@ for (const [name, [path, block]] of Object.entries(blocks))
           readOnly: false,
           servers: [{ name: 'server-1', address: cluster.zookeeperConnect }],
           bootstrapServers: cluster.bootstrapServers,
-          ...(isConfigured && { publicUrl: url, asksForToken: true }),
+          ...(isConfigured && { publicUrl: url, tokenFile }),
         },
         {
           clock: nodeClock,
           disk: nodeDisk,
           network: nodeNetwork,
           random: nodeRandom,
-          log,
+          log: silentLog,
         },
       )
       const upstream = `http://127.0.0.1:${await dashboard.start()}`
       parts.defer(() => dashboard.stop())
       parts.use(await startNginx(nginx, port, block.replace('UPSTREAM', upstream)))
       const page = parts.use(await openPage(browser, {}))
-      const response = await page.goto(`${url}/topics${isConfigured ? `?token=${token}` : ''}`)
+      const response = await page.goto(
+        `${url}/topics${isConfigured ? `?token=${readFileSync(tokenFile, 'utf8').trim()}` : ''}`,
+      )
       if (response!.ok()) {
         await page.getByRole('button', { name: 'Create topic' }).first().click()
         await page.getByRole('dialog').getByLabel('Name').fill('shop.orders.v2')

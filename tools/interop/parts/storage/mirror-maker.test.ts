@@ -13,7 +13,7 @@ import { classpath, without } from '../../peers.ts'
 // Runs MirrorMaker with the configuration that the manual gives. It keeps the state of Kafka Connect in the
 // new cluster.
 
-const manual = readFileSync('docs/guides/coming-from-apache.md', 'utf8')
+const manual = readFileSync('docs/guides/leaving.md', 'utf8')
 const documented = /^ *clusters=[^`]*/m.exec(manual)![0]
 const forOneBroker = [
   ...['', 'checkpoints.topic.', 'heartbeats.topic.', 'offset-syncs.topic.'],

@@ -97,7 +97,7 @@ async function contentsOf({ zookeeper }: Watched, admin: Admin | null) {
 }
 
 async function checkPages(
-  origin: string,
+  { origin, token }: { origin: string; token: string | null },
   name: string,
   pages: Record<string, string>,
   hidden: RegExp | null,
@@ -107,6 +107,7 @@ async function checkPages(
   const errors: string[] = []
   page.on('pageerror', error => errors.push(error.message))
   page.on('response', response => response.ok() || errors.push(`${response.status()} ${response.url()}`))
+  if (token !== null) await page.goto(`${origin}/?token=${token}`)
   for (const [path, text] of Object.entries(pages)) {
     await page.goto(origin + path)
     await shows(page.locator('main'), text).finally(() =>
@@ -161,7 +162,7 @@ async function examine(t: TestContext, start: (parts: AsyncDisposableStack) => P
     ],
   ]
   const startedMs = performance.now()
-  const { origin, live, output } = await startWatching(parts, args, pathOf('../../bin/vivarium'))
+  const { origin, token, live, output } = await startWatching(parts, args, pathOf('../../bin/vivarium'))
   t.diagnostic(`data after ${Math.round(performance.now() - startedMs)} ms\n${output()}`)
   assert.equal((await live()).servers.length, zookeeper === undefined ? 0 : 3)
   if (metricsPort !== undefined)
@@ -189,7 +190,7 @@ async function examine(t: TestContext, start: (parts: AsyncDisposableStack) => P
     ...(isKRaft && { '/brokers': 'All 3 controllers are up' }),
   }
   await checkPages(
-    origin,
+    { origin, token },
     t.name,
     pages,
     zookeeper === undefined ? /ZooKeeper|npm start/ : kafka ? null : /Brokers|Topics/,

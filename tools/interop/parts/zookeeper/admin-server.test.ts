@@ -62,7 +62,12 @@ class AdminServer implements AsyncDisposable {
 
   static async start(start: (processes: Processes) => void): Promise<AdminServer> {
     const port = await freePort()
-    const config = { 'admin.enableServer': 'true', 'admin.serverPort': port }
+    const config = {
+      'admin.enableServer': 'true',
+      'admin.serverPort': port,
+      'admin.snapshot.enabled': 'true',
+      'admin.restore.enabled': 'true',
+    }
     const processes = await Processes.configure(1, { config })
     const server = new AdminServer(processes, port)
     start(processes)

@@ -1,21 +1,28 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { restoreOffsets } from '@vivarium/kafka-protocol/internal'
 import type { Broker } from '../../broker.ts'
+import { partitionKey } from '../../coordination/topic-partitions.ts'
 import { handler } from '../../requests/handler.ts'
 import { forOwnTools } from '../own-tool-requests.ts'
 
 export { permission } from '../own-tool-requests.ts'
 
 /**
- * Restores a group's committed offsets for a topic. Offsets are stored by topic name, so the request is
- * rejected if a topic with a different id has that name.
+ * Restores a group's committed offsets for a topic, unless a topic with a different id has that name.
+ *
+ * In an undelete, an offset that the group still has for this topic is at least as new as a saved one, so it stays.
+ * A backup is restored into a live topic, whose offsets say nothing about the restored records, and are replaced.
  */
 export default forOwnTools(
   handler(restoreOffsets, [0, 0], async ({ groupId, topic, topicId, offsets }, _context, broker) => {
     if ((broker.metadata.topic(topic)?.topicId ?? topicId) !== topicId)
       return { errorCode: errorCode.TOPIC_ALREADY_EXISTS }
-    const replacedTopicId = broker.keptTopics.reservations.replacedBy(topic)
-    const commits = offsets.map(offset => ({ ...offset, topic, leaderEpoch: -1, replacedTopicId }))
+    const stored = await broker.groups.offsets(groupId)
+    if (typeof stored === 'number') return { errorCode: stored }
+    const isUndelete = broker.metadata.topic(topic) === null || broker.keptTopics.reservations.has(topic)
+    const commits = offsets
+      .map(offset => ({ ...offset, topic, topicId, leaderEpoch: -1, isRestored: true }))
+      .filter(commit => !isUndelete || stored.of(groupId).get(partitionKey(commit))?.topicId !== topicId)
     const code = await broker.groups.commit(groupId, commits)
     if (code === errorCode.NONE && broker.keptTopics.reservations.isReplacing(topic))
       rebalanceConsumers(broker, groupId, topic)

@@ -8,7 +8,7 @@ import { fenced } from './mirrored-logs.ts'
 
 export { permission } from '../own-tool-requests.ts'
 
-type Offsets = readonly (OffsetToCommit & { topicId: string })[]
+type Offsets = readonly OffsetToCommit[]
 
 /** Copies a group's offsets from the source. The checks and the write happen without a pause between them. */
 export default forOwnTools(

@@ -14,7 +14,7 @@ export interface MirrorProgress {
   readonly unfinishedPartitions: number
   /** All other partitions have every record that the source had at this time. */
   readonly caughtUpMs: number
-  /** The report knows the partitions that the source had at this time. Mirrors before 0.4 do not report it. */
+  /** The report knows the partitions that the source had at this time. */
   readonly comparedMs?: number
   /** The age of `caughtUpMs` at the time of the report. */
   readonly lagMs: number
@@ -22,7 +22,7 @@ export interface MirrorProgress {
   readonly stoppedCount: number
   /** The first few of those topics. */
   readonly stopped: readonly { readonly topic: string; readonly reason: string }[]
-  /** The first few values of --topic that select no topic. Mirrors before 0.4 do not report them. */
+  /** The first few values of --topic that select no topic. */
   readonly unmatched?: readonly string[]
   /** Describes the first few hanging transactions at the source. Earlier mirrors do not report them. */
   readonly hanging?: readonly string[]

@@ -49,9 +49,16 @@ export class StoredGoal {
   async store(goal: Goal): Promise<void> {
     const { zookeeper } = this.#broker
     const data = JSON.stringify({ version: 1, ...goal })
-    await (this.#version === null
-      ? zookeeper.create(path, data)
-      : zookeeper.setData(path, data, this.#version))
+    try {
+      await (this.#version === null
+        ? zookeeper.create(path, data)
+        : zookeeper.setData(path, data, this.#version))
+    } catch (error) {
+      // A write whose response was lost is sent again, and conflicts with itself.
+      const isConflict =
+        isCode(error, zooKeeperErrorCode.NODEEXISTS) || isCode(error, zooKeeperErrorCode.BADVERSION)
+      if (!isConflict || String((await zookeeper.read(path))?.data) !== data) throw error
+    }
     await this.#load()
   }
 

@@ -16,6 +16,8 @@ interface Wanted {
   /** The brokers that must give up all their replicas. */
   readonly leaving: readonly number[]
   readonly balances: boolean
+  /** Whether a topic loses replicas if fewer brokers remain. Any other topic then makes the goal unreachable. */
+  readonly mayNarrow?: (topic: string) => boolean
 }
 
 /**
@@ -26,7 +28,7 @@ interface Wanted {
 export function planRebalance(
   measurement: Measurement,
   live: readonly AssignableBroker[],
-  { leaving, balances }: Wanted,
+  { leaving, balances, mayNarrow = () => false }: Wanted,
 ) {
   const partitions = [...measurement.partitions.values()]
   const known = [...new Set([...live.map(({ id }) => id), ...partitions.flatMap(({ replicas }) => replicas)])]
@@ -41,13 +43,15 @@ export function planRebalance(
   for (const [id, failure] of measurement.failures)
     if (!leaving.includes(id))
       throw new Error(`Broker ${id} has not reported its disks: ${failure}. Fix: see vivarium doctor`)
-  const wide = partitions.find(({ replicas }) => replicas.length > targets.length)
+  const wide = partitions.find(
+    ({ topic, replicas }) => replicas.length > targets.length && (targets.length === 0 || !mayNarrow(topic)),
+  )
   if (wide !== undefined)
     throw new Error(
       `The topic ${wide.topic} has ${wide.replicas.length} replicas, but only ${targets.length} brokers would remain. Fix: add a broker, or lower its replication factor`,
     )
 
-  const planner = new Planner(partitions, targets)
+  const planner = new Planner(partitions, targets).narrow(leaving)
   const planRound = () => {
     planner.drain(leaving, racks)
     if (balances) planner.relieve().balance().balanceLeaders()

@@ -19,6 +19,7 @@
  * - A running rebalance makes progress, or `status.problem` says what it is waiting for
  *   (`progress-watch.ts`).
  * - A move starts only from the assignment that it was planned for, so it never changes a replication factor.
+ *   Only the brokers' own topics lose replicas, if too few brokers remain (`internal-replicas.ts`).
  * - The throttle is derived from the goal, so it cannot outlive the rebalance.
  * - A bug stops the rebalancer but not the broker, because the same goal would crash the next controller too.
  */
@@ -26,6 +27,7 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { type Log, Semaphore, type Timer } from '@vivarium/platform'
 import { counted, isBug } from '@vivarium/platform/internal/base'
+import { followsClusterSize } from '../../metadata/internal-topics.ts'
 import { minInSyncReplicas } from '../../settings/log-config.ts'
 import { AutoRebalance } from './auto-rebalance.ts'
 import { ControllerView } from './controller-view.ts'
@@ -330,6 +332,7 @@ export class Rebalancer {
     const { moves, firstRound, brokers } = planRebalance(measurement, metadata.liveBrokers(), {
       leaving: [...drained, ...this.#deadBrokers],
       balances: run.finishedRounds < maxBalancingRounds,
+      mayNarrow: topic => followsClusterSize(this.#broker.settings, topic),
     })
     if (run.round?.hasStarted && ++run.finishedRounds === maxBalancingRounds)
       this.#log.warn(`Balancing ends after ${maxBalancingRounds} rounds, because the cluster keeps changing`)

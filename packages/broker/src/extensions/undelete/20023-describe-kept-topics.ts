@@ -6,7 +6,8 @@ import { forOwnTools } from '../own-tool-requests.ts'
 export { permission } from '../own-tool-requests.ts'
 
 export default forOwnTools(
-  handler(describeKeptTopics, [0, 0], async ({ name }, _context, { keptTopics, metadata, rebalancer }) => {
+  handler(describeKeptTopics, [0, 0], async ({ name }, _context, broker) => {
+    const { keptTopics, metadata, rebalancer, replicas, tiered } = broker
     const all = await keptTopics.list()
     const wanted = all.filter(topic => name === null || topic.name === name)
     const logs = Map.groupBy(keptTopics.logs, log => log.topicId)
@@ -16,6 +17,7 @@ export default forOwnTools(
       replicas: (logs.get(topic.topicId) ?? []).map(log => ({
         ...log,
         isUnconfirmed: log.isUnconfirmed ?? log.reason === 'unassigned',
+        isOutdated: replicas.outdated.has(log),
       })),
       groups: name === null ? [] : await keptTopics.store.offsetsOf(topic.topicId),
       absentBrokers: [
@@ -26,6 +28,11 @@ export default forOwnTools(
     const strayLogs = keptTopics.strayLogs.all
       .filter(({ topicId }) => !keptIds.has(topicId))
       .map(({ topic, partition }) => `${topic}-${partition}`)
-    return { topics, strayLogs, drainedBrokers: rebalancer.goal.drained }
+    const strayRemoteLogs = (tiered?.strayLogs ?? []).map(({ topic, topicId, copied }) => ({
+      topic,
+      topicId,
+      sizeBytes: copied.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
+    }))
+    return { topics, strayLogs, strayRemoteLogs, drainedBrokers: rebalancer.goal.drained }
   }),
 )

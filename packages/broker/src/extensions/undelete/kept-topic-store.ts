@@ -53,7 +53,7 @@ export function isPurged(topic: KeptTopic): boolean {
 
 /**
  * A coordinator that has not heard of its successor yet saves outdated offsets, and may be the last to do so.
- * Releases before 0.6 save no `recordOffset`, so for their offsets the order of saving decides.
+ * For offsets without a `recordOffset`, the order of saving decides.
  */
 function newestOf(offsets: KeptOffsets['offsets']): KeptOffsets['offsets'] {
   const newest = new Map<number, KeptOffsets['offsets'][number]>()

@@ -172,8 +172,8 @@ export class KeptTopics {
         directory =>
           directory.failure === null && [...directory.partitions()].some(log => log.topicId === topicId),
       )
-    // Brokers of release 0.1 do not record purges in ZooKeeper. Without such a record, erase the logs only if
-    // the topic is neither kept nor in use.
+    // ZooKeeper may have no record of the purge. Without one, erase the logs only if the topic is
+    // neither kept nor in use.
     if (!isProven && (await this.isNeeded(topicId, logs[0]?.topic))) return errorCode.TOPIC_ALREADY_EXISTS
     for (const log of logs) await this.strayLogs.erase(log, 'its topic has been purged')
     // A replica that was stopped after the purge had begun was not kept, and its files are removed in the background.

@@ -173,11 +173,9 @@ export class KeptTransactions {
     this.#forgetReplicated()
     for (const { id, epoch, transactionStart, lastOffset, coordinatorEpoch } of log.producers.active()) {
       if (transactionStart < 0) continue
-      const outcome = firstOutcomeSince(
-        outcomes.get(id) ?? [],
-        partition.partition,
-        log.leaderEpochs.epochOf(Math.max(lastOffset, log.logStartOffset)),
-      )
+      // The epoch of deleted records is unknown. Any marker will do for them, because nobody can read them.
+      const batchEpoch = lastOffset < log.logStartOffset ? 0 : log.leaderEpochs.epochOf(lastOffset)
+      const outcome = firstOutcomeSince(outcomes.get(id) ?? [], partition.partition, batchEpoch)
       if (outcome === undefined) continue
       const marker = {
         producerId: id,

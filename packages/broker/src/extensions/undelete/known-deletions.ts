@@ -1,7 +1,6 @@
 import { background, type Log } from '@vivarium/platform'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { KeptTopic } from '../../metadata/kept-topic-znode.ts'
-import { inWindows } from '../../metadata/many-znodes.ts'
 import type { UndeleteHost } from './host.ts'
 import type { KeptTopicStore } from './kept-topic-store.ts'
 
@@ -30,11 +29,8 @@ export class KnownDeletions {
   readonly #log: Log
   /** The known deletions, by topic name and then by topic id. */
   readonly #deletions = new Map<string, Map<string, Deletion>>()
-  /**
-   * The broker epoch in which the kept topics were last read from ZooKeeper. They must be read again in each
-   * new epoch, because a broker misses deletions while it is not registered.
-   */
-  #listedEpoch: number | null = null
+  /** The value of `#term` when the kept topics were last read from ZooKeeper. */
+  #listedTerm: string | null = null
   #listing: Promise<void> | null = null
 
   constructor(broker: UndeleteHost, store: KeptTopicStore, log: Log) {
@@ -48,11 +44,16 @@ export class KnownDeletions {
   }
 
   /**
-   * Whether the cache has been filled from ZooKeeper since this broker last registered. If not, it may lack
-   * deletions, so call `catchUp` first.
+   * Changes whenever this broker may have missed a deletion: while it was not registered, or before a controller
+   * has sent it all topics. It does not notice the deletion of a topic that it has never heard of.
    */
+  get #term(): string {
+    return `${this.#broker.epoch} ${this.#broker.metadata.fullUpdates}`
+  }
+
+  /** Whether the cache has all deletions. If not, call `catchUp` first. */
   get isCurrent(): boolean {
-    return this.#listedEpoch === this.#broker.epoch
+    return this.#listedTerm === this.#term
   }
 
   get isEmpty(): boolean {
@@ -65,21 +66,8 @@ export class KnownDeletions {
     return deletions.filter(({ deletedMs }) => deletedMs >= timeMs).sort((a, b) => a.deletedMs - b.deletedMs)
   }
 
-  /**
-   * Returns a map from name to topic id for the deleted topics whose name no other known topic has used. Any
-   * state that is stored under such a name must belong to the deleted topic, so callers need not compare
-   * timestamps to find out which topic the state belongs to.
-   */
-  async soleOwnersOfNames(): Promise<Map<string, string>> {
-    const candidates = [...this.#deletions.values()].flatMap(byId =>
-      byId.size === 1 ? [...byId.values()] : [],
-    )
-    const owners = new Map<string, string>()
-    await inWindows(candidates, async ({ topic, topicId }) => {
-      const currentId = await this.#store.idOf(topic)
-      if (currentId === null || currentId === topicId) owners.set(topic, topicId)
-    })
-    return owners
+  has(topic: string, topicId: string): boolean {
+    return this.#deletions.get(topic)?.has(topicId) ?? false
   }
 
   #metadataUpdated(): void {
@@ -88,20 +76,20 @@ export class KnownDeletions {
     background(this.catchUp(), error => this.#log.warn('Could not list the kept topics', error))
   }
 
-  /** Lists the kept topics, unless that has been done since this broker registered. */
+  /** Lists the kept topics, unless the cache is current. */
   async catchUp(): Promise<void> {
-    const { epoch } = this.#broker
-    if (this.#listedEpoch === epoch) return
-    this.#listing ??= this.#store
-      .list()
-      .then(topics => {
-        this.noteListing(topics)
-        this.#listedEpoch = epoch
-      })
-      .finally(() => {
+    while (!this.isCurrent) {
+      this.#listing ??= this.#list().finally(() => {
         this.#listing = null
       })
-    await this.#listing
+      await this.#listing
+    }
+  }
+
+  async #list(): Promise<void> {
+    const term = this.#term
+    this.noteListing(await this.#store.list())
+    this.#listedTerm = term
   }
 
   /**

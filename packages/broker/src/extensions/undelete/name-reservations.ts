@@ -38,13 +38,7 @@ export class NameReservations {
    * the name after the deletion.
    */
   isReplacing(name: string): boolean {
-    return this.replacedBy(name) !== undefined
-  }
-
-  /** The id of that other topic. */
-  replacedBy(name: string): string | undefined {
-    const topicId = this.#reservations.get(name)?.replacedTopicId
-    return topicId === ZERO_UUID ? undefined : topicId
+    return (this.#reservations.get(name)?.replacedTopicId ?? ZERO_UUID) !== ZERO_UUID
   }
 
   /** Starts or renews a reservation, or ends it if `durationMs` is 0. Returns an error code. */

@@ -1,4 +1,4 @@
-import { errorCode } from '@vivarium/kafka-protocol'
+import { errorCode, ZERO_UUID } from '@vivarium/kafka-protocol'
 import type { Broker } from '../../broker.ts'
 import { partitionKey } from '../../coordination/topic-partitions.ts'
 import type { OffsetToCommit } from '../../groups/coordinator.ts'
@@ -31,6 +31,7 @@ export async function commitOffsets(
     partitions.map(
       ({ partitionIndex, committedOffset, committedLeaderEpoch, committedMetadata }): OffsetToCommit => ({
         topic: name,
+        topicId: broker.metadata.topic(name)?.topicId ?? ZERO_UUID,
         partition: partitionIndex,
         offset: committedOffset,
         leaderEpoch: committedLeaderEpoch,
@@ -50,7 +51,8 @@ export async function commitOffsets(
     else accepted.push(offset)
   }
   const code = accepted.length === 0 ? errorCode.NONE : await store(accepted)
-  for (const offset of accepted) refuse(offset, code)
+  // A topic that was deleted in the meantime counts as unknown.
+  for (const offset of accepted) if (!broker.groups.isOutdated(offset)) refuse(offset, code)
   return topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partitionIndex, committedOffset }) => ({

@@ -40,3 +40,16 @@ test('a broker that has come back no longer counts as dead, although the automat
   await site.world.until('it is back', 60_000, () => metadata.isAlive(other))
   assert.deepEqual(rebalancer.retiredBrokers, [])
 })
+
+test('a drain is not reported as failed because ZooKeeper’s response to its goal was lost', async () => {
+  const site = await scene(3)
+  await site.create([1, 2])
+  const { zookeeper } = site.controller()!
+  const create = zookeeper.create.bind(zookeeper)
+  zookeeper.create = async (path, ...rest) => {
+    if (path === '/brokers/rebalance') await create(path, ...rest)
+    return create(path, ...rest)
+  }
+  await site.drain(2)
+  assert.deepEqual(site.state()!.replicas.toSorted(), [1, 3])
+})

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { simulated } from '../../../../test-support/src/simulation/client-scene.ts'
-import { CommittedOffsets } from '../../../src/groups/committed-offsets.ts'
 
 for (const isFirst of [true, false])
   test(
@@ -19,7 +18,10 @@ for (const isFirst of [true, false])
           ({ broker }) => broker!.replicas.partition('__consumer_offsets', 0)!.isLeader,
         )!
         const resume = brokers.find(other => other !== coordinator)!.machine.disk.hang()
-        const commits = Promise.all([commit('orders', 5), commit('others', 7)])
+        const commits = Promise.all([
+          assert.rejects(commit('orders', 5), /UNKNOWN_TOPIC_OR_PARTITION/),
+          commit('others', 7),
+        ])
         await scene.sleep(50)
         const deletion = admin.deleteTopics(['orders'])
         await scene.waitFor(() => coordinator.broker!.metadata.topic('orders') === null, 500)
@@ -32,23 +34,6 @@ for (const isFirst of [true, false])
         coordinator.kill()
         assert.deepEqual(await scene.committed('g'), [7], 'the next coordinator agrees')
       },
-      { brokers: 2, settings: { 'log.flush.interval.messages': 1 } },
+      { brokers: 2 },
     ),
   )
-
-test('dropping a late commit spares the offset that an open transaction has sent since, for a new topic', () => {
-  const offsets = new CommittedOffsets()
-  const at = (offset: number, recordOffset: number) => ({
-    offset,
-    recordOffset,
-    leaderEpoch: -1,
-    metadata: '',
-    commitTimestampMs: 0,
-  })
-  const producerId = 7
-  offsets.commit('g', 'orders 0', at(3, 11), producerId)
-  offsets.commit('g', 'orders 0', at(5, 10), -1)
-  assert.equal(offsets.take('g', new Set(['orders 0']), new Set(), true).get('orders 0')?.offset, 5)
-  offsets.endTransaction(producerId, true)
-  assert.equal(offsets.of('g').get('orders 0')?.offset, 3)
-})

@@ -22,3 +22,14 @@ test('a recreated topic does not inherit the deleted topic’s configuration fro
   await run(loaded)
   assert.equal(configs.topicTexts('t').get('retention.ms'), '-1')
 })
+
+test('all brokers apply a configuration whose writer crashes right after ZooKeeper has stored it', async () => {
+  const { world, ensemble, server, create, logOn } = await scene(2)
+  await create([2])
+  const stored = () => String(ensemble.members[0]!.server!.database!.tree.named('/config/topics/t')!.data)
+  void server(1).broker!.configs.write('topics', 't', { 'retention.ms': '123456' })
+  await world.until('the configuration is stored', 1_000, () => stored().includes('123456'))
+  server(1).kill()
+  await world.pass(1_000)
+  assert.equal(logOn(2).config.retentionMs, 123_456)
+})

@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { TransactionalProducer } from '@vivarium/kafka-client'
 import { undelete } from '@vivarium/kafka-client/internal'
 import { errorCode, metadata, ZERO_UUID } from '@vivarium/kafka-protocol'
 import { DiskReserve } from '@vivarium/platform/internal'
 import { keptTransactionsPath } from '../../../src/metadata/kept-topic-znode.ts'
 import type { Transaction } from '../../../src/transactions/transaction.ts'
-import { scene } from './scene.ts'
+import { firstPartition, scene } from './scene.ts'
 
 async function sceneWithKeptTopic() {
   const site = await scene(1)
@@ -143,3 +144,71 @@ for (const emptied of [1, 2])
     await site.untilInSync([1, 2])
     assert.deepEqual([await site.read(), site.logOn(emptied).logEndOffset], [['a=1'], 1])
   })
+
+test('a transaction survives the deletion of a topic that its restarted coordinator has never heard of', async () => {
+  const single = { 'offsets.topic.replication.factor': 1, 'transaction.state.log.replication.factor': 1 }
+  const site = await scene(1, single)
+  await site.create([1])
+  const producer = new TransactionalProducer(site.connect(), { transactionalId: 'writer' })
+  await site.run(producer.send([{ ...firstPartition, key: 'a', value: '1' }]))
+  await site.kill(1)
+  await site.run(site.zookeeper.create('/admin/delete_topics/t', null))
+  // The new controller announces itself first, and stores the topic as kept only after the broker has looked.
+  site.server(1).onCreated = ({ zookeeper }) => {
+    const multi = zookeeper.multi.bind(zookeeper)
+    zookeeper.multi = async operations => {
+      if (operations.some(({ path }) => path.startsWith('/admin/kept_topics')))
+        await new Promise<void>(resolve => site.world.timeline.after(100, resolve))
+      return multi(operations)
+    }
+  }
+  await site.boot(1)
+  await site.run(producer.commit())
+  await site.undelete()
+  await site.write({ b: '2' })
+  assert.deepEqual(await site.read(), ['a=1', 'b=2'])
+})
+
+test('a transaction whose records were all deleted before its topic does not hang after the undelete', async () => {
+  const site = await scene(2)
+  await site.create([1, 2])
+  const producer = new TransactionalProducer(site.connect(), { transactionalId: 'writer' })
+  await site.run(producer.send([{ ...firstPartition, key: 'a', value: '1' }]))
+  await site.run(site.admin.deleteRecords([{ ...firstPartition, offset: 1 }]))
+  await site.delete()
+  await site.run(producer.abort())
+  await site.undelete()
+  await site.write({ b: '2' })
+  const led = site.server(site.state()!.leader).broker!.replicas.partition('t', 0)!
+  assert.equal(
+    led.log.producers.active().some(({ transactionStart }) => transactionStart >= 0),
+    false,
+  )
+  assert.deepEqual(await site.read(), ['b=2'])
+})
+
+test('a partition that no broker has does not cost the records of the others, if the operator agrees', async () => {
+  const site = await scene(2)
+  await site.run(
+    site.admin.createTopics([
+      {
+        name: 't',
+        partitions: 2,
+        replicas: [
+          [1, 2],
+          [1, 2],
+        ],
+      },
+    ]),
+  )
+  await site.write({ a: '1' })
+  await site.delete()
+  for (const id of [1, 2]) {
+    const { strayLogs } = site.server(id).broker!.keptTopics
+    await site.run(strayLogs.erase(strayLogs.all.find(log => log.partition === 1)!, 'a test says so'))
+  }
+  await assert.rejects(site.undelete(), /no live broker has partition 1.*--partial/)
+  const { notices } = await site.run(undelete(site.cluster, (await site.kept())[0]!, { isPartial: true }))
+  assert.match(notices.join(), /No live broker had these partitions: 1\./)
+  assert.deepEqual(await site.read(), ['a=1'])
+})

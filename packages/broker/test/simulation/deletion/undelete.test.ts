@@ -247,7 +247,7 @@ test('an undelete restores committed offsets even if their coordinator missed th
 })
 
 for (const isEmpty of [true, false])
-  test(`an undelete names the offsets that a coordinator with a fast clock has saved with ${isEmpty ? 'an empty' : 'a used'} namesake`, async () => {
+  test(`an undelete restores the offsets of a coordinator with a fast clock, although ${isEmpty ? 'an empty' : 'a used'} namesake has replaced them`, async () => {
     const site = await scene(2, { 'offsets.topic.replication.factor': 1, 'offsets.topic.num.partitions': 1 })
     const at = (offset: number) => [{ ...firstPartition, offset, metadata: '' }]
     const { id: coordinator, host } = await site.run(
@@ -262,14 +262,15 @@ for (const isEmpty of [true, false])
     await site.delete()
     await site.create([other])
     await site.boot(coordinator)
-    await site.run(site.admin.alterConsumerGroupOffsets('newcomer', at(0)))
-    await site.run(site.admin.alterConsumerGroupOffsets('beyond the end', at(500)))
+    for (const groupId of ['g', 'newcomer'])
+      await site.run(site.admin.alterConsumerGroupOffsets(groupId, at(0)))
     if (!isEmpty) {
       await site.write({ b: '2' })
       await site.delete()
     }
-    assert.match((await site.undelete()).notices.join(), /were not restored: g at 1 in partition 0\. If they/)
-    assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), [])
+    await site.undelete()
+    assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), at(1))
+    assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('newcomer')), [])
   })
 
 /** A topic with a committed offset, whose coordinator is neither the controller nor a replica. */
@@ -315,7 +316,7 @@ test('restored offsets stay although their coordinator learns late that a namesa
   assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), [])
 })
 
-test('the offsets of an interrupted undelete go when the next topic of that name is deleted', async t => {
+test('the offsets of an interrupted undelete do not apply to the next topic of that name', async t => {
   const site = await sceneWithDistantCoordinator()
   await site.delete()
   await site.createAgain()
@@ -328,8 +329,7 @@ test('the offsets of an interrupted undelete go when the next topic of that name
   await assert.rejects(site.undelete(), /INVALID_REQUEST/)
   failure.mock.restore()
   assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), site.offsets)
-  await site.createAgain()
-  await site.delete()
+  await site.create([1])
   assert.deepEqual(await site.run(site.admin.listConsumerGroupOffsets('g')), [])
 })
 

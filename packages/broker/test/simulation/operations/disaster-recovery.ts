@@ -12,6 +12,8 @@ import { checkCommittedOffset } from './topic-operations.ts'
 
 const applicationZnode = '/application'
 const aclOfOrders = '/kafka-acl/Topic/orders'
+/** More than the default retention. */
+const backupAgeMs = 10 * 24 * 3_600_000
 const neighbourTopic = '/neighbour/brokers/topics/theirs'
 
 /** The znodes of an application, and of another Kafka cluster under a chroot of the same ensemble. */
@@ -64,6 +66,7 @@ export async function recoverFromDisaster(
   bucket: SimulatedStore,
 ): Promise<void> {
   const target = replaceCluster(scene)
+  scene.world.skipCalendar(backupAgeMs)
   const failures = unprovokedFailures(target)
   const host = target.brokers[0]!
   const zookeeper = target.ensemble.members[0]!
@@ -96,6 +99,11 @@ export async function recoverFromDisaster(
   // The first pass learns which transactions are in the backup, and the second demands all their records.
   for (const topic of [...restored, ...restored]) await auditor.auditCompletely(topic)
   for (const topic of restored) await checkCommittedOffset(scene, topic, { target })
+  // Retention must spare the old records that have just arrived.
+  for (const { name } of restored)
+    for (const partition of host.broker!.metadata.topic(name)!.partitions.keys())
+      host.broker!.replicas.partition(name, partition)!.log.retain()
+  for (const topic of restored) await auditor.auditCompletely(topic)
   for (const failure of failures) scene.report(failure)
 }
 

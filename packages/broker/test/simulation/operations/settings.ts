@@ -1,4 +1,4 @@
-import { tieredSettings } from '../../../../test-support/src/simulation/cluster.ts'
+import { tieredSettings, withoutSyncs } from '../../../../test-support/src/simulation/cluster.ts'
 import { transactionLimits } from '../counting.ts'
 import { disks } from '../faults.ts'
 import { maintenanceLimits } from '../operator.ts'
@@ -12,7 +12,7 @@ export function settingsOf(features: Features) {
     ...maintenanceLimits,
     ...transactionLimits,
     ...(features.hasTiers && tieredSettings),
-    ...(features.isSynced && { 'log.flush.interval.messages': 1 }),
+    ...(!features.isSynced && withoutSyncs),
     ...(features.hasTwoLogDirectories && { 'log.dirs': disks.join() }),
     'auto.create.topics.enable': 'true',
     'log.cleaner.dedupe.buffer.size': 2_000_000,

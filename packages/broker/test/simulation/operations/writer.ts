@@ -16,6 +16,7 @@ const transactionTimeoutMs = 5_000
 const transactionKeyType = 1
 /** Without faults, a partition may refuse writes only for as long as a failover or a catch-up takes. */
 const maxOutageMs = 10_000
+const importAgeMs = 30 * 24 * 3_600_000
 
 interface Transaction {
   producerId: number
@@ -184,11 +185,13 @@ export class Writer extends ClusterClient {
   }
 
   #batchOf({ name }: TopicModel, writes: readonly Write[], transaction: Transaction | null): Buffer {
+    // Some batches are an import of last month's records, which retention must keep like the others.
+    const ageMs = writes[0]!.serial % 10 === 0 ? importAgeMs : 0
     const records = writes.map(({ serial, key, value }) => ({
       key: Buffer.from(key),
       value: value === null ? null : Buffer.from(value),
       headers: [{ key: `<serial ${serial}>`, value: null }],
-      timestampMs: this.clock.wallMs(),
+      timestampMs: this.clock.wallMs() - ageMs,
     }))
     if (transaction === null) return buildBatch({ records })
     const { producerId, producerEpoch, sequences } = transaction

@@ -1,6 +1,5 @@
 import { statfs } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { ConfigError, createLog, kafkaLayout, type Log } from '@vivarium/platform'
 import {
   type FedLog,
   LogFeed,
@@ -14,7 +13,8 @@ import {
   secretNetwork,
   servingNotice,
   spoolFiles,
-} from '@vivarium/platform/internal'
+} from '@vivarium/log-feed'
+import { ConfigError, createLog, kafkaLayout, type Log } from '@vivarium/platform'
 import { nodeClock, onStopSignal } from '@vivarium/platform/node'
 import { UsageError } from '../../tool/options.ts'
 import { type Given, ToolError, tool } from '../../tool/tool.ts'

@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
+import { openLogSpool, spoolFiles } from '@vivarium/log-feed'
 import { background, type Log, sleep } from '@vivarium/platform'
-import { openLogSpool, spoolFiles } from '@vivarium/platform/internal'
 import { reportIfBug, tryParseJson } from '@vivarium/platform/internal/base'
 import { nodeClock } from '@vivarium/platform/node'
 

@@ -1,6 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { pipeline, Readable } from 'node:stream'
 import { createGunzip } from 'node:zlib'
+import { getBOMEncoding } from '@exodus/bytes/encoding.js'
 import { ToolError } from '../../tool/tool.ts'
 
 export interface LogInput {
@@ -58,6 +59,7 @@ async function* textOf(name: string, stream: AsyncIterable<string | Buffer>): As
   try {
     const { head, chunks } = await peek(stream)
     const hex = head.toString('hex')
+    const marked = getBOMEncoding(head)
     const [, problem] = otherFiles.find(([start]) => hex.startsWith(start)) ?? []
     if (problem !== undefined) throw new ToolError(`${name} ${problem}`)
     // The pipeline's callback can ignore errors, because they also reach the gunzip stream that `textOf`
@@ -67,8 +69,8 @@ async function* textOf(name: string, stream: AsyncIterable<string | Buffer>): As
         name,
         pipeline(Readable.from(chunks), createGunzip(), () => {}),
       )
-    else if (hex.startsWith('fffe') || hex.startsWith('feff')) {
-      const decoder = new TextDecoder(hex.startsWith('fffe') ? 'utf-16le' : 'utf-16be')
+    else if (marked !== null) {
+      const decoder = new TextDecoder(marked)
       for await (const chunk of chunks) yield Buffer.from(decoder.decode(chunk, { stream: true }))
     } else yield* chunks
   } catch (error) {

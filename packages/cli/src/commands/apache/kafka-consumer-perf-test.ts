@@ -65,14 +65,13 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   let reported = reading.snapshot()
   // A new topic may be unknown to some brokers for a moment.
   await cluster.retry(() => cluster.topic(topic))
+  const commits = properties.get('enable.auto.commit')?.toLowerCase() !== 'false'
   const consumer = new GroupConsumer(cluster, {
     groupId: options.value('group') ?? `perf-consumer-${Math.floor(Math.random() * 100_000)}`,
     topics: [topic],
     startAt: options.has('from-latest') ? 'latest' : 'earliest',
-    commits: properties.get('enable.auto.commit')?.toLowerCase() !== 'false',
-    ...(properties.has('isolation.level') && {
-      isReadCommitted: properties.get('isolation.level') === 'read_committed',
-    }),
+    commits,
+    isReadCommitted: properties.get('isolation.level') === 'read_committed',
     onAssigned: () => reading.assigned(),
   })
   try {
@@ -86,6 +85,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       out.event(now, `${dateTime(now.endMs)}, 0, ${figures(now, reported)}\n`)
       reported = now
     }
+    if (commits) await consumer.commit()
   } finally {
     await consumer.close()
   }

@@ -1,13 +1,13 @@
 import { type Cluster, Producer, type ProducerOptions, TransactionalProducer } from '@vivarium/kafka-client'
 import { compressionTypes } from '@vivarium/kafka-protocol'
-import { decodeText } from '@vivarium/platform'
+import { decodeInput } from '../../input-encoding.ts'
 import {
   clientProperties,
   connectWith,
   milliseconds,
   warnOfUnused,
 } from '../../kafka-tools/client-properties.ts'
-import { countPartitions } from '../../kafka-tools/record-sender.ts'
+import { countPartitions } from '../../kafka-tools/count-partitions.ts'
 import { Latencies } from '../../load/latencies.ts'
 import { type LoadResult, type ProducerLoad, produceLoad } from '../../load/producer-load.ts'
 import { ignoredOption, UsageError } from '../../tool/options.ts'
@@ -143,7 +143,7 @@ async function valuesOf(options: Options): Promise<(index: number) => Uint8Array
 }
 
 async function linesOf(file: string, delimiter: string): Promise<Buffer[]> {
-  const lines = decodeText(await readNamedFile(file))
+  const lines = decodeInput(await readNamedFile(file))
     .split(delimiter.replaceAll('\\n', '\n').replaceAll('\\t', '\t'))
     .filter(line => line !== '')
   if (lines.length === 0) throw new ToolError('Payload file does not exist or empty file provided.')

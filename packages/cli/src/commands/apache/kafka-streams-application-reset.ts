@@ -36,9 +36,10 @@ const spec = {
   examples: [
     'kafka-streams-application-reset.sh --bootstrap-server 127.0.0.1:9092 --application-id shop --input-topics orders --dry-run',
     'kafka-streams-application-reset.sh --bootstrap-server 127.0.0.1:9092 --application-id shop --input-topics orders',
-    'kafka-streams-application-reset.sh --bootstrap-server 127.0.0.1:9092 --application-id shop --input-topics orders --by-duration P1D',
+    'kafka-streams-application-reset.sh --bootstrap-server 127.0.0.1:9092 --application-id shop --input-topics orders,uploads --dry-run',
   ],
-  notes: 'Also delete the local state of each instance, which this tool cannot reach.',
+  notes:
+    'A reset deletes all state, whatever its target: to replay only the last day, use vivarium rewind. Also delete the local state of each instance, which this tool cannot reach.',
 } as const
 
 type Options = Given<typeof spec>
@@ -56,13 +57,26 @@ export const run = tool<keyof typeof spec.options>(
         out.text(
           '----Dry run displays the actions which will be performed when running Streams Reset Tool----\n',
         )
+      const internal = await internalTopicsOf(cluster, application, options)
+      warnOfLostState(internal, options, out)
       const areAllFound = await resetInput(cluster, application, options, out)
-      await deleteInternalTopics(cluster, application, options, out)
+      await deleteInternalTopics(cluster, internal, options, out)
       return areAllFound ? 0 : 1
     })
   },
   (message, io) => io.stderr.write(`ERROR: ${message}\n`),
 )
+
+/** A target such as `--by-duration P1D` looks like a replay of one day, but the older state is deleted too. */
+function warnOfLostState(internal: readonly string[], options: Options, out: Output): void {
+  const [target] = options.among(
+    resetScenarios.filter(name => name !== 'to-current' && name !== 'to-earliest'),
+  )
+  if (target !== undefined && internal.some(name => name.endsWith('-changelog')))
+    out.notice(
+      `Warning: the reset deletes all state, and with --${target} the records before that target will not rebuild it. To keep the older state, use vivarium rewind.`,
+    )
+}
 
 async function checkInactive(cluster: Cluster, application: string, isForced: boolean): Promise<void> {
   const members = (await describeGroup(cluster, application))?.members ?? []
@@ -108,12 +122,8 @@ async function resetInput(
   return missing.length === 0
 }
 
-async function deleteInternalTopics(
-  cluster: Cluster,
-  application: string,
-  options: Options,
-  out: Output,
-): Promise<void> {
+/** Returns the topics to delete. Throws a ToolError if one of them may belong to another application. */
+async function internalTopicsOf(cluster: Cluster, application: string, options: Options): Promise<string[]> {
   const named = listOf(options.value('internal-topics'))
   const isInternal = (name: string) =>
     name.startsWith(`${application}-`) &&
@@ -124,9 +134,28 @@ async function deleteInternalTopics(
     throw new ToolError(
       `Invalid topic specified for option '--internal-topics': ${foreign.join(', ')}. Internal topics of this application: ${internal.join(', ') || 'none'}`,
     )
-  const toDelete = named.length > 0 ? named : internal
+  if (named.length > 0) return named
+  // The topics of the application `shop-v2` also begin with `shop-`.
+  for (const { groupId } of await new Admin(cluster).listGroups()) {
+    const isOfGroup = (name: string) =>
+      name.startsWith(`${groupId}-`) && name.includes('-', groupId.length + 1)
+    const ambiguous = groupId.startsWith(`${application}-`) ? internal.filter(isOfGroup) : []
+    if (ambiguous.length > 0)
+      throw new ToolError(
+        `Nothing was reset, because ${ambiguous.join(', ')} may belong to the application ${groupId}. Fix: name the topics to delete with --internal-topics`,
+      )
+  }
+  return internal
+}
+
+async function deleteInternalTopics(
+  cluster: Cluster,
+  toDelete: readonly string[],
+  options: Options,
+  out: Output,
+): Promise<void> {
   out.text(
-    `Deleting ${named.length > 0 ? 'specified' : 'inferred'} internal topics [${toDelete.join(', ')}]\n`,
+    `Deleting ${listOf(options.value('internal-topics')).length > 0 ? 'specified' : 'inferred'} internal topics [${toDelete.join(', ')}]\n`,
   )
   if (!options.has('dry-run') && toDelete.length > 0) await new Admin(cluster).deleteTopics(toDelete)
   for (const topic of toDelete) out.result({ deleted: topic }, '')

@@ -68,6 +68,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
     groupInstanceId: options.value('group-instance-id'),
     topics: [topic],
     startAt,
+    isReadCommitted: false,
     sessionTimeoutMs,
     onAssigned: partitions => {
       if (owned.length > 0) say('partitions_revoked', { partitions: owned })
@@ -76,16 +77,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
     },
   })
   let read = 0
-  // These records count as processed when `poll` is called again.
-  let processed: readonly object[] = []
-  const committed = () => {
-    if (processed.length > 0) say('offsets_committed', { offsets: processed, success: true })
-    processed = []
-  }
   while (!stop.isOver && (maxMessages < 0 || read < maxMessages)) {
     const all = await consumer.poll(100)
-    await consumer.commit()
-    committed()
     const records = maxMessages < 0 ? all : all.slice(0, maxMessages - read)
     consumer.giveBack(all.slice(records.length))
     if (records.length === 0) continue
@@ -101,10 +94,11 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
           key: key && String(key),
           value: value && String(value),
         })
-    processed = summaries.map(({ partition, maxOffset }) => ({ topic, partition, offset: maxOffset + 1 }))
+    await consumer.commit()
+    const offsets = summaries.map(({ partition, maxOffset }) => ({ topic, partition, offset: maxOffset + 1 }))
+    say('offsets_committed', { offsets, success: true })
   }
   await consumer.close()
-  committed()
   if (owned.length > 0) say('partitions_revoked', { partitions: owned })
   say('shutdown_complete')
 })

@@ -161,7 +161,7 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
         'add replicas with kafka-reassign-partitions.sh',
       ),
     )
-  if (findings.length === 0)
+  if (findings.length === 0 && partitions.every(({ leader }) => leader !== null))
     findings.push(ok('partitions', `all ${partitions.length} have a leader and their replicas in sync`))
   return findings
 }

@@ -3,13 +3,14 @@ import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ConfigError, parseProperties, readJvmFlags } from '@vivarium/platform'
-import { concealInError, jvmVariables } from '@vivarium/platform/internal'
-import { nodeDisk, ownName } from '@vivarium/platform/node'
+import { concealInError, jvmVariables, type Refuse } from '@vivarium/platform/internal'
+import { contextOptions, nodeDisk, ownName } from '@vivarium/platform/node'
 import type { ServerSettings } from '@vivarium/zookeeper-server'
 import { commandToFindListener, obstacleToListening } from '../../port-probe.ts'
 import { examineDirectory } from './directories.ts'
 import { type Finding, ok, problem } from './finding.ts'
 import { examineKeytab, examineTickets } from './kerberos.ts'
+import { examineMemberCertificate } from './member-certificate.ts'
 import { examineRegistration } from './registration.ts'
 
 /** The directories and ports that a configuration file asks for, and the problems found while reading it. */
@@ -21,7 +22,8 @@ interface Needs {
 }
 
 /**
- * Examines a zoo.cfg or a server.properties. Looks for invalid settings, for settings that contradict each
+ * Examines a zoo.cfg, a server.properties or a schema-registry.properties.
+ * Looks for invalid settings, for settings that contradict each
  * other, and for problems with the configured directories and ports.
  */
 export async function examineConfiguration(
@@ -32,17 +34,25 @@ export async function examineConfiguration(
   const isBroker = ['zookeeper.connect', 'listeners', 'log.dirs', 'log.dir', 'broker.id'].some(key =>
     properties.has(key),
   )
+  const isRegistry = [...properties.keys()].some(key => key.startsWith('kafkastore.'))
+  const needsOf = isRegistry ? needsOfRegistry : isBroker ? needsOfBroker : needsOfServer
+  // Several listeners or ports can be refused for the same reason.
+  const refusals = new Map<string, Finding>()
+  const refuse: Refuse = ({ message }) => {
+    const [text, fix = 'correct this setting'] = message.split('. Fix: ')
+    refusals.set(message, problem(path, text!, fix))
+  }
   let needs: Needs
   try {
-    needs = await (isBroker ? needsOfBroker(path) : needsOfServer(path))
+    needs = await needsOf(path, refuse)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    const [text, fix = 'correct this setting'] = error.message.split('. Fix: ')
-    return [problem(path, text!, fix)]
+    refuse(error)
+    return [...refusals.values()]
   }
-  const findings = [...needs.findings]
+  const findings = [...refusals.values(), ...needs.findings]
   for (const text of needs.warnings) findings.push({ severity: 'warning', subject: path, text })
-  if (needs.warnings.length === 0) findings.push(ok(path, 'all settings are valid'))
+  if (needs.warnings.length === 0 && refusals.size === 0) findings.push(ok(path, 'all settings are valid'))
   for (const directory of new Set(needs.directories))
     findings.push(
       ...(existsSync(directory)
@@ -54,11 +64,19 @@ export async function examineConfiguration(
   return findings
 }
 
-async function needsOfBroker(path: string): Promise<Needs> {
+async function needsOfRegistry(path: string, refuse: Refuse): Promise<Needs> {
+  const { readSettings } = await import('@vivarium/registry')
+  const { properties } = readJvmFlags(process.env, ['KAFKA_OPTS', 'SCHEMA_REGISTRY_OPTS'])
+  const { settings, warnings } = await readSettings(nodeDisk, path, contextOptions, properties, refuse)
+  const listens = settings.listeners.map(({ host, port }) => ({ host, port, key: 'listeners' }))
+  return { warnings, directories: [], listens, findings: [] }
+}
+
+async function needsOfBroker(path: string, refuse: Refuse): Promise<Needs> {
   const { readSettings } = await import('@vivarium/broker')
   const { examineOAuthListeners, keytabsOf, trustWarningsOf } = await import('@vivarium/broker/internal')
   const { properties } = readJvmFlags(process.env, jvmVariables.broker)
-  const settings = await readSettings(nodeDisk, path, [], properties, ownName)
+  const settings = await readSettings(nodeDisk, path, [], properties, ownName, refuse)
   const { values, logDirs, listeners, warnings, zooKeeperAccess } = settings
   const findings: Finding[] = []
   const clusterIds = new Map<string, string>()
@@ -85,7 +103,8 @@ async function needsOfBroker(path: string): Promise<Needs> {
   try {
     for (const [listener, options] of keytabsOf(settings))
       findings.push(await examineKeytab(`${path}: listener ${listener}`, options))
-    warnings.push(...(await examineOAuthListeners(settings, nodeDisk)))
+    const refuseConcealed: Refuse = error => refuse(concealInError(error, settings.given) as ConfigError)
+    warnings.push(...(await examineOAuthListeners(settings, nodeDisk, refuseConcealed)))
   } catch (error) {
     throw concealInError(error, settings.given)
   }
@@ -108,13 +127,13 @@ async function needsOfBroker(path: string): Promise<Needs> {
   }
 }
 
-async function needsOfServer(path: string): Promise<Needs> {
+async function needsOfServer(path: string, refuse: Refuse): Promise<Needs> {
   const { readSettings } = await import('@vivarium/zookeeper-server')
   const { properties } = readJvmFlags(process.env, jvmVariables.zooKeeperServer)
-  const settings = await readSettings(nodeDisk, path, { properties, notes: [] })
+  const settings = await readSettings(nodeDisk, path, { properties, notes: [] }, refuse)
   const { warnings, values, dataDir, dataLogDir, client, secureClient, quorum } = settings
   const findings = await examineMembers(path, dataDir, values.quorumListenOnAllIPs ? null : quorum)
-  findings.push(...(await examineKerberos(path, settings)))
+  findings.push(...(await examineKerberos(path, settings)), ...examineMemberCertificate(path, settings))
   if (quorum !== null) findings.push(ok(path, `this is server ${quorum.sid} of an ensemble`))
   return {
     warnings,

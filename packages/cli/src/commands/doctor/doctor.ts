@@ -18,6 +18,7 @@ import { examineBrokers } from './brokers.ts'
 import { examineConfiguration } from './configuration.ts'
 import { examineDirectory } from './directories.ts'
 import { examineClocks, examineEnsemble } from './ensemble.ts'
+import { examineFailedJobs } from './failed-jobs.ts'
 import { type Finding, problem, warning } from './finding.ts'
 import { askReplicationFactors, examineInternalTopics } from './internal-topics.ts'
 import { examineZooKeeperTickets } from './kerberos.ts'
@@ -26,6 +27,7 @@ import { examineRemoteReads } from './remote-reads.ts'
 import { askRemotePartitions, askRemoteRequests, examineRemoteStorage } from './remote-storage.ts'
 import { examineSequences } from './sequences.ts'
 import { examineZnodes } from './session.ts'
+import { examineStraySegments } from './stray-segments.ts'
 import { examineNextRecords } from './unreadable-records.ts'
 
 const spec = {
@@ -124,7 +126,10 @@ async function examineCluster(options: Given<typeof spec>, io: CommandIo): Promi
     const requests = remote.length === 0 ? null : await askRemoteRequests(cluster)
     const unreadable = await examineRemoteReads(cluster, remote)
     findings.push(...(unreadable.length > 0 ? unreadable : examineRemoteStorage(remote, requests)))
+    const answeringIds = facts.brokers.filter(({ error }) => error === null).map(({ id }) => id)
+    findings.push(...(await examineStraySegments(cluster, answeringIds)))
     findings.push(...(await examineNextRecords(cluster)))
+    findings.push(...(await examineFailedJobs(cluster)))
     findings.push(...(await examineSchemas(servers, await securityIn(login, io))))
   } catch (error) {
     if (!isFailure(error)) throw error

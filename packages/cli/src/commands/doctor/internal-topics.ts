@@ -11,15 +11,20 @@ const internalTopics = [
   ['__transaction_state', 'transaction.state.log.replication.factor', 'transactions wait'],
 ] as const
 
-/** Reads the replication factors of the internal topics from a broker, by setting. */
+/** Only the brokers that fit an unset replication factor to the size of the cluster have this setting. */
+const adaptingKey = 'vivarium.journal.bytes'
+
+/** Reads the replication factors on which a broker insists for the internal topics, by setting. */
 export async function askReplicationFactors(
   cluster: Cluster,
   id: number,
 ): Promise<ReadonlyMap<string, number>> {
   const names = internalTopics.map(([, setting]) => setting)
   const owner = { type: 'broker', name: String(id) } as const
-  const configs = await new Admin(cluster).describeConfigs(owner, names)
-  return new Map(configs.map(({ name, value }) => [name, Number(value)]))
+  const configs = await new Admin(cluster).describeConfigs(owner, [...names, adaptingKey])
+  const isAdapting = configs.some(({ name }) => name === adaptingKey)
+  const fixed = configs.filter(({ source }) => !isAdapting || source !== 'DEFAULT_CONFIG')
+  return new Map(fixed.map(({ name, value }) => [name, Number(value)]))
 }
 
 /**

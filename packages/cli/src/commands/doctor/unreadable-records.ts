@@ -27,8 +27,8 @@ interface Position extends TopicPartition {
 }
 
 /**
- * Finds consumer groups that are stuck at invalid records, which no consumer can read. Brokers now reject
- * invalid records, but brokers of earlier releases stored them.
+ * Finds consumer groups that are stuck at invalid records, which no consumer can read. Brokers reject
+ * invalid records, but an existing log may hold some.
  */
 export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
   try {

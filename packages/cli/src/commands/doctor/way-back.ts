@@ -77,7 +77,10 @@ async function examineInternalTopics(cluster: Cluster, kafka: string): Promise<F
   for (const { topic, isTooNew, owners, firstStep } of topics.filter(({ topic }) => existing.has(topic))) {
     const names = new Set<string>()
     try {
-      for await (const records of readTopics(cluster, [{ topic }], { untilEnd: true }))
+      for await (const records of readTopics(cluster, [{ topic }], {
+        isReadCommitted: false,
+        untilEnd: true,
+      }))
         for (const record of records) if (isTooNew(record)) names.add(nameIn(record.key!))
     } catch (error) {
       if (!(error instanceof ServerError && error.code === errorCode.TOPIC_AUTHORIZATION_FAILED)) throw error

@@ -98,7 +98,10 @@ export class TopicLogs implements LogSource {
   async #read(topic: string, partition: number, from: number, to: number): Promise<LogRecord[]> {
     const entries: LogRecord[][] = []
     const source = { topic, offsets: new Map([[partition, from]]) }
-    for await (const batch of readTopics(this.#cluster, [source], { untilEnd: true })) {
+    for await (const batch of readTopics(this.#cluster, [source], {
+      isReadCommitted: false,
+      untilEnd: true,
+    })) {
       const records = batch.filter(record => record.partition === partition)
       entries.push(this.#matching(records.filter(({ offset }) => offset < to)))
       if (records.some(({ offset }) => offset >= to - 1)) break
@@ -108,7 +111,8 @@ export class TopicLogs implements LogSource {
 
   async *following(signal: AbortSignal): AsyncIterable<LogRecord[]> {
     const sources = [...this.#ends].map(([topic, offsets]) => ({ topic, offsets, last: Infinity }))
-    for await (const records of readTopics(this.#cluster, sources, { signal })) yield this.#matching(records)
+    for await (const records of readTopics(this.#cluster, sources, { isReadCommitted: false, signal }))
+      yield this.#matching(records)
   }
 
   #matching(records: readonly ReceivedRecord[]): LogRecord[] {

@@ -1,4 +1,5 @@
 import { styleText } from 'node:util'
+import type { Cluster } from '@vivarium/kafka-client'
 import type { LogRecord } from '@vivarium/monitor'
 import { topics } from '@vivarium/monitor/internal/client'
 import { reportIfBug, splitList } from '@vivarium/platform/internal/base'
@@ -72,9 +73,10 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const matches = ({ server, level, ts }: LogRecord) =>
     (servers.size === 0 || servers.has(server)) && rankOf(level) >= minRank && ts >= (sinceMs ?? -Infinity)
 
-  await using cleanUp = new AsyncDisposableStack()
+  let connected: Cluster | undefined
+  await using _ = { [Symbol.asyncDispose]: async () => connected?.close() }
   noteUncollected(monitor, servers, out)
-  const reading = readNewest(monitor, { matches, sinceMs, last }, cleanUp, out)
+  const reading = readNewest(monitor, { matches, sinceMs, last }, cluster => (connected = cluster), out)
   const { logs, entries } = await new Progress(io).during('the logs', reading)
   out.printsEvents = true
   if (entries.length === maxLast) out.notice(`These are only the newest ${maxLast} entries.`)
@@ -116,13 +118,15 @@ async function serversOf(
 async function readNewest(
   monitor: FoundMonitor,
   query: LogQuery,
-  cleanUp: AsyncDisposableStack,
+  closeLater: (cluster: Cluster) => void,
   out: Output,
 ): Promise<{ logs: MergedLogs; entries: LogRecord[] }> {
   const notice = (text: string) => out.notice(text)
   const found = new Map<LogSource, LogRecord[]>()
   try {
-    const source = new TopicLogs(cleanUp.use(await monitor.connect(topics.logs)), query, notice)
+    const cluster = await monitor.connect(topics.logs)
+    closeLater(cluster)
+    const source = new TopicLogs(cluster, query, notice)
     found.set(source, await source.newest())
     noteUnavailable(out, source.unavailable)
   } catch (error) {

@@ -36,8 +36,7 @@ export async function settingOf(pid: number, key: string): Promise<string | unde
     stat: (path: string) => nodeDisk.stat(pathFor(pid, path)),
     readFile: (path: string) => nodeDisk.readFile(pathFor(pid, path)),
   }
-  // The broker has logged the warnings at its start.
-  const resolved = await resolveReferences(needed, { disk, environment, jvmFlags: new Map(), warn: () => {} })
+  const resolved = await resolveReferences(needed, { disk, environment, jvmFlags: new Map() })
   return resolved.get(key)?.value.trim()
 }
 

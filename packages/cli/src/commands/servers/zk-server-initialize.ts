@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { mkdir, rm, writeFile } from 'node:fs/promises'
+import { rm, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { ConfigError, type FileLock, lockDirectory, parseProperties } from '@vivarium/platform'
 import { nodeDisk } from '@vivarium/platform/node'
@@ -57,7 +57,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, _, out)
     for (const directory of directories) locks.push(await lockDirectory(nodeDisk, directory))
     if (options.has('force')) out.text('Force enabled, data/txnlog directories will be re-initialized\n')
     for (const path of [myidFile, ...folders]) await rm(path, { recursive: true, force: true })
-    for (const folder of folders) await mkdir(folder)
+    for (const folder of folders) await nodeDisk.makeDirectory(folder)
     if (id !== null) await writeFile(myidFile, `${id}\n`)
     await writeFile(join(dataDir, 'initialize'), '')
   } catch (error) {

@@ -1,4 +1,4 @@
-import type { PartitionOffset } from '@vivarium/kafka-client'
+import { groupLag, type LaggingGroup, topicsReadBy, totalLag } from '@vivarium/kafka-client/internal'
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
 
 /** Offsets and leaders at one moment. */
@@ -13,10 +13,11 @@ export interface Sample {
     leader: number
     replicas: number
     inSync: number
-    /** Null if the partition has no leader, or its leader does not answer. */
+    /** Both are null if the partition has no leader, or its leader does not answer. */
+    start: number | null
     end: number | null
   }[]
-  groups: readonly { id: string; committed: readonly PartitionOffset[] }[]
+  groups: readonly (LaggingGroup & { id: string })[]
 }
 
 export type Activity = ReturnType<typeof activityBetween>
@@ -58,23 +59,32 @@ export function activityBetween(before: Sample, now: Sample) {
   }
 }
 
-/** Computes the lag and the consumption rate (`rate`) of each consumer group. */
+/** Computes the lag and the consumption rate (`rate`) of each consumer group. If `isPartial`, the true lag may be higher. */
 function groupsIn(before: Sample, now: Sample, seconds: number) {
-  const ends = new Map(now.partitions.map(tp => [partitionKey(tp), tp.end]))
+  const offsets = (at: 'start' | 'end') =>
+    new Map(now.partitions.flatMap(tp => (tp[at] === null ? [] : [[partitionKey(tp), tp[at]]])))
+  const bounds = { starts: offsets('start'), ends: offsets('end') }
+  const byTopic = Map.groupBy(now.partitions, ({ topic }) => topic)
   const committedBefore = new Map(
     before.groups.flatMap(({ id, committed }) =>
       committed.map(tp => [`${id} ${partitionKey(tp)}`, tp.offset]),
     ),
   )
   return now.groups
-    .map(({ id, committed }) => {
-      let lag = 0
+    .map(group => {
+      const { id, committed } = group
+      const topics = topicsReadBy(group).filter(topic => byTopic.has(topic))
+      const { lag, isPartial } = totalLag(
+        groupLag(
+          group,
+          topics.flatMap(topic => byTopic.get(topic)!),
+          bounds,
+        ),
+      )
       let read = 0
-      for (const tp of committed) {
-        lag += Math.max(0, (ends.get(partitionKey(tp)) ?? tp.offset) - tp.offset)
+      for (const tp of committed)
         read += Math.max(0, tp.offset - (committedBefore.get(`${id} ${partitionKey(tp)}`) ?? tp.offset))
-      }
-      return { id, topics: new Set(committed.map(({ topic }) => topic)).size, lag, rate: read / seconds }
+      return { id, topics: topics.length, lag, ...(isPartial && { isPartial }), rate: read / seconds }
     })
     .sort((a, b) => b.lag - a.lag || (a.id < b.id ? -1 : 1))
 }

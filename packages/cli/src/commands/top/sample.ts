@@ -1,5 +1,5 @@
 import { Admin, type Cluster, ServerError } from '@vivarium/kafka-client'
-import { availableOffsets } from '@vivarium/kafka-client/internal'
+import { availableOffsets, groupProgress, type LaggingGroup } from '@vivarium/kafka-client/internal'
 import { formatAddress } from '@vivarium/platform'
 import type { Sample } from './activity.ts'
 
@@ -17,13 +17,16 @@ export async function takeSample(cluster: Cluster): Promise<Sample> {
     })),
   )
   const online = partitions.filter(({ leader }) => leader >= 0)
-  const { offsets: ends } = await availableOffsets(cluster, online, 'latest')
+  const offsetsAt = async (at: 'earliest' | 'latest') => {
+    const { offsets } = await availableOffsets(cluster, online, at)
+    return new Map(offsets.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
+  }
+  const [startOf, endOf] = await Promise.all([offsetsAt('earliest'), offsetsAt('latest')])
   const atMs = performance.now()
-  const endOf = new Map(ends.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
   const groups = await Promise.all(
     (await new Admin(cluster).listGroups({ mayBePartial: true })).map(async ({ groupId: id }) => ({
       id,
-      committed: await committedBy(cluster, id),
+      ...(await readGroup(cluster, id)),
     })),
   )
   return {
@@ -33,18 +36,20 @@ export async function takeSample(cluster: Cluster): Promise<Sample> {
     brokers: [...brokers].map(([id, address]) => ({ id, address: formatAddress(address) })),
     partitions: partitions.map(tp => ({
       ...tp,
+      start: startOf.get(`${tp.topic} ${tp.partition}`) ?? null,
       end: endOf.get(`${tp.topic} ${tp.partition}`) ?? null,
     })),
     groups,
   }
 }
 
-async function committedBy(cluster: Cluster, id: string) {
+async function readGroup(cluster: Cluster, id: string): Promise<LaggingGroup> {
   try {
-    return await new Admin(cluster).listConsumerGroupOffsets(id)
+    const [group] = await new Admin(cluster).describeConsumerGroups([id])
+    return { ...group, committed: await groupProgress(cluster, id) }
   } catch (error) {
     // The group has been deleted since it was listed.
-    if (error instanceof ServerError) return []
+    if (error instanceof ServerError) return { committed: [] }
     throw error
   }
 }

@@ -49,11 +49,16 @@ export function screen(
     '',
     ...table(columns, groups.slice(0, groupRows), 'GROUP', row => row.id, [
       { heading: 'TOPICS', width: 8, cell: row => String(row.topics) },
-      { heading: 'LAG', width: 10, cell: row => short(row.lag) },
+      { heading: 'LAG', width: 10, cell: lagCell },
       { heading: 'READ/S', width: 9, cell: row => short(row.rate) },
     ]),
   ]
   return lines.map(line => line.slice(0, columns)).slice(0, rows)
+}
+
+function lagCell({ lag, isPartial }: Activity['groups'][number]): string {
+  if (!isPartial) return short(lag)
+  return lag === 0 ? 'unknown' : `>=${short(lag)}`
 }
 
 export function table<Row>(

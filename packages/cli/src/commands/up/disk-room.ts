@@ -1,5 +1,6 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { directoryMode } from '@vivarium/platform/internal/base'
 
 /** A process needs at least this much to start. */
 const wantedBytes = 1024 * 1024
@@ -24,7 +25,7 @@ const problems: Readonly<Record<string, readonly [problem: string, fix: string]>
 export function writeProblem(folder: string): string | null {
   const path = join(folder, '.room')
   try {
-    mkdirSync(folder, { recursive: true })
+    mkdirSync(folder, { recursive: true, mode: directoryMode })
     try {
       writeFileSync(path, Buffer.alloc(wantedBytes))
     } finally {

@@ -15,7 +15,7 @@ const spec = {
   misuseExitCode: 2,
   exitCodes: { 4: 'the cluster has not stopped in time' },
   options: dataOption,
-  examples: ['vivarium down', 'vivarium down --data /tmp/b', 'vivarium down && npm start'],
+  examples: ['vivarium down', 'vivarium down --data /tmp/b', 'vivarium down && vivarium up'],
 } as const
 
 /** The supervisor kills a process that makes no progress for 60 s. */

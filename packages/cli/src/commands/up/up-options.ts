@@ -59,13 +59,13 @@ export const upSpec = {
     },
   },
   examples: [
-    'npm start                                        # three servers, three brokers, in ./data',
-    'npm start -- --servers 1 --brokers 1             # the smallest cluster',
-    'npm start -- --secure --data data-secure         # with TLS, users and ACLs',
-    'npm start -- --data /tmp/b --zookeeper-port 12181 --kafka-port 19092 --dashboard-port 18080',
+    'vivarium up                                     # three servers, three brokers, in ./data',
+    'vivarium up --servers 1 --brokers 1             # the smallest cluster',
+    'vivarium up --secure --data data-secure         # with TLS, users and ACLs',
+    'vivarium up --data /tmp/b --zookeeper-port 12181 --kafka-port 19092 --dashboard-port 18080',
   ],
   notes:
-    'Without --config, a clone uses its config/, and any other installation ./vivarium-config/ if that exists.',
+    'Without --config, a clone uses its config/, and any other installation ./vivarium-config/ if that exists.\nIn a clone, npm start runs this command, and passes on the options after --.',
 } as const
 
 /** The command-line options. The security mode and the users are stored in the data directory instead. */

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
+import { logCopyBeside } from '@vivarium/log-feed'
 import { isWildcard } from '@vivarium/platform'
-import { logCopyBeside } from '@vivarium/platform/internal'
 import { isLoopback } from '@vivarium/platform/internal/base'
 
 /**

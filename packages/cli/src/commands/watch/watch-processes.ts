@@ -63,7 +63,7 @@ export async function watchersIn(file: string): Promise<Watchers> {
   const embedded =
     store?.directory === undefined
       ? null
-      : { address: store.bootstrapServers[0]!, directory: store.directory }
+      : { address: store.bootstrapServers[0]!, directory: store.directory, login: store.client?.sasl }
   return {
     cluster,
     directory,
@@ -82,20 +82,40 @@ export async function watchersIn(file: string): Promise<Watchers> {
   }
 }
 
+interface Store {
+  address: string
+  directory: string
+  /** The only user whom the broker admits. Without one, it admits everybody. */
+  login: { username: string; password: string } | undefined
+}
+
 /**
  * Returns the properties of the single-node broker that stores the monitor's topics. The controller port is a
  * placeholder, because the broker never opens that listener.
  */
-function storeProperties({ address, directory }: { address: string; directory: string }): string {
+function storeProperties({ address, directory, login }: Store): string {
+  const protocol = login === undefined ? 'PLAINTEXT' : 'SASL_PLAINTEXT'
   return overriding('', {
     'process.roles': 'broker,controller',
     'node.id': '0',
     'controller.quorum.voters': '0@127.0.0.1:1',
     'controller.listener.names': 'CONTROLLER',
-    listeners: `PLAINTEXT://${address},CONTROLLER://127.0.0.1:1`,
+    listeners: `${protocol}://${address},CONTROLLER://127.0.0.1:1`,
     'log.dirs': withoutComma(directory),
     'auto.create.topics.enable': 'false',
     'offsets.topic.replication.factor': '1',
     'offsets.topic.num.partitions': '1',
+    ...(login && loginSettings(login)),
   })
+}
+
+function loginSettings({ username, password }: NonNullable<Store['login']>): Record<string, string> {
+  const [name, secret] = [JSON.stringify(username), JSON.stringify(password)]
+  return {
+    'listener.security.protocol.map': 'SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT',
+    'inter.broker.listener.name': 'SASL_PLAINTEXT',
+    'sasl.enabled.mechanisms': 'PLAIN',
+    'sasl.mechanism.inter.broker.protocol': 'PLAIN',
+    'listener.name.sasl_plaintext.plain.sasl.jaas.config': `org.apache.kafka.common.security.plain.PlainLoginModule required username=${name} password=${secret} user_${username}=${secret};`,
+  }
 }

@@ -1,5 +1,6 @@
 // Builds the settings file that the monitor and the dashboard share, from the command-line options and from
 // cluster discovery.
+import { randomBytes } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -141,7 +142,8 @@ export async function discoverSettings(
   const logOf = ({ host, logFile }: LoggingServer, port: number | undefined) =>
     port === undefined ? { logFile } : { logAddress: at(host, port) }
   const brokers = kafka?.brokers ?? []
-  const own = await ownSettings(options, target.dataDirectory)
+  const hasCredentials = client !== undefined || zookeeper !== undefined
+  const own = await ownSettings(options, target.dataDirectory, hasCredentials)
   const settings = {
     cluster: options.filled('name') ?? clusterNameOf((bootstrapServers ?? target.zookeeper)!),
     servers: ensemble?.servers.map(server => ({
@@ -189,8 +191,12 @@ function webhookOf(options: Options): { url: string; form?: string } | null {
   return { url, form }
 }
 
-/** Returns the settings that do not depend on the watched cluster, such as local ports and directories. */
-async function ownSettings(options: Options, dataDirectory: string) {
+/**
+ * Returns the settings of the processes on this machine, such as ports and directories. The monitor and the store hold
+ * the cluster's logs and names. If the cluster demands credentials, both get a secret that other local users lack.
+ */
+async function ownSettings(options: Options, dataDirectory: string, hasCredentials: boolean) {
+  const secret = hasCredentials ? randomBytes(18).toString('base64url') : undefined
   const host = options.filled('host') ?? loopback
   const port = options.integer('port', { min: 1, max: 65_535 }) ?? (await sparePort(host, 8080, []))
   const monitorPort = await sparePort(loopback, port + 1_000, [])
@@ -198,11 +204,15 @@ async function ownSettings(options: Options, dataDirectory: string) {
   const publicUrl = options.url('public-url') ?? undefined
   const usersFile = join(dataDirectory, 'people.json')
   return {
-    store: { bootstrapServers: [`${loopback}:${storePort}`], directory: join(dataDirectory, 'store') },
+    store: {
+      bootstrapServers: [`${loopback}:${storePort}`],
+      client: secret && { sasl: { mechanism: 'PLAIN', username: 'watch', password: secret } },
+      directory: join(dataDirectory, 'store'),
+    },
     forMonitor: {
       stateDirectory: join(dataDirectory, 'monitor'),
       alertsFile: join(dataDirectory, 'alerts.json'),
-      http: { host: loopback, port: monitorPort },
+      http: { host: loopback, port: monitorPort, token: secret },
       dashboardUrl:
         publicUrl ?? `http://${formatAddress({ host: isWildcard(host) ? hostname() : host, port })}`,
     },
@@ -211,6 +221,7 @@ async function ownSettings(options: Options, dataDirectory: string) {
       port,
       publicUrl,
       monitor: `http://${loopback}:${monitorPort}`,
+      monitorToken: secret,
       readOnly: !options.has('allow-changes'),
       allowsSilences: true,
       tokenFile: join(dataDirectory, 'dashboard-token'),

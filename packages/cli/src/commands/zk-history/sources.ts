@@ -1,12 +1,12 @@
 import { join } from 'node:path'
 import type { Repository } from '@vivarium/backup/internal'
 import { isSaved, timeOfBackup } from '@vivarium/backup/internal'
+import { differences, type History, historyInLogs, type Query } from '@vivarium/backup/internal/znode-history'
+import { nodeDisk } from '@vivarium/platform/node'
 import { pathProblem } from '@vivarium/zookeeper-protocol'
 import { openRepository, placeOptions } from '../../backup/options.ts'
 import { defaultDataDirectory } from '../../installation.ts'
 import { type Options, UsageError } from '../../tool/options.ts'
-import { differences, type History, type Query } from './history.ts'
-import { historyInLogs } from './log-history.ts'
 
 export const sourceOptions = {
   path: { argument: '<path>', about: 'The znode.' },
@@ -32,7 +32,7 @@ export async function readHistory(options: Options, query: Query): Promise<Histo
     throw new UsageError('Pass either --data-dir or --backup')
   if (options.has('backup')) return historyInBackups(await openRepository(options, query.warn), query)
   const dataDir = options.filled('data-dir') ?? join(defaultDataDirectory, 'server-1')
-  return historyInLogs(dataDir, options.filled('data-log-dir') ?? dataDir, query)
+  return historyInLogs(nodeDisk, dataDir, options.filled('data-log-dir') ?? dataDir, query)
 }
 
 async function historyInBackups(

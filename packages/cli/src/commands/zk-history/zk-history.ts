@@ -1,7 +1,8 @@
 import { isWithin } from '@vivarium/backup/internal'
+import { iso } from '@vivarium/backup/internal/znode-history'
 import { explain, reporterOn } from '../../backup/options.ts'
 import { tool } from '../../tool/tool.ts'
-import { describe, iso } from './history.ts'
+import { describe } from './history.ts'
 import { pathIn, readHistory, sourceOptions } from './sources.ts'
 
 const spec = {

@@ -94,7 +94,7 @@ export class Incidents {
     const endMs = present === null ? (endsAt ?? alert.startsAt + assumedMs) + minuteMs : nowMs
     const range = { from, to: Math.max(startsAt, Math.min(endMs, nowMs, from + maxRangeMs)) }
     const [changes, entries] = await Promise.all([
-      this.#history.events(range),
+      this.#history.events(range, this.#live.snapshot(nowMs).alerts),
       this.#history.notableLogs(range, startsAt),
     ])
 

@@ -55,7 +55,8 @@ export class Brokers {
           : [],
       ),
     )
-    if (known === undefined && held.length === 0) throw new RequestError(404, `there is no broker ${id}`)
+    if (known === undefined && held.length === 0)
+      throw new RequestError(404, `there is no broker ${id}: it is not running and has no replicas`)
     const isUp = known !== undefined && (await pingBrokers(this.#cluster, [id])).get(id) === true
     const [directories, settings] = isUp
       ? await Promise.all([

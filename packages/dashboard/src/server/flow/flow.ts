@@ -1,19 +1,17 @@
-import { type Cluster, KafkaError, type PartitionOffset } from '@vivarium/kafka-client'
+import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { partitionsOf } from '@vivarium/kafka-client/internal'
-import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import { serviceTopics } from '@vivarium/monitor/internal/system-topics'
 import { describeApplication } from '@vivarium/streams'
 import type { FlowMap, FlowNode, FlowQuery, TopicProducers } from '../../api/flow.ts'
 import { statusOf } from '../../api/group-status.ts'
-import { readable } from '../brokers/broker-pings.ts'
 import type { Cached } from '../cached.ts'
 import type { AllOffsets } from '../groups/group-offsets.ts'
-import { sampledLag } from '../groups/sampled-lag.ts'
+import { topicLag, topicsOfGroup } from '../groups/topic-lag.ts'
 import { recentRates } from '../history/series.ts'
 import type { LiveState } from '../live/live-state.ts'
-import { offsetsByKey } from '../topics/partition-offsets.ts'
+import { boundsOf } from '../topics/partition-offsets.ts'
 import { areOnlyServices, type Topics } from '../topics/topics.ts'
-import { chooseTopics, graphOf, groupOf, isInsideApplication, type Read, type Write } from './graph.ts'
+import { chooseTopics, graphOf, groupOf, isInsideApplication, type Write } from './graph.ts'
 import { producersOf, readClients, readIdempotent } from './producers.ts'
 import { ReadRates } from './read-rates.ts'
 
@@ -72,21 +70,19 @@ export class Flow {
         rates.set(topic, rates.get(topic)! + recordsPerSecond!)
     const reads = offsets.groups
       .filter(({ id }) => groups.has(id))
-      .flatMap(({ id: group, committed }) =>
-        [...Map.groupBy(committed, ({ topic }) => topic)]
-          .filter(([topic]) => rates.has(topic))
-          .map(([topic, positions]) => ({
-            topic,
-            group,
-            positions,
-            recordsPerSecond: rateOf(group, positions),
-          })),
+      .flatMap(({ id: group, committed, topics }) =>
+        topicsOfGroup(topics, this.#sources.live.group(group))
+          .filter(topic => rates.has(topic))
+          .map(topic => {
+            const positions = committed.filter(position => position.topic === topic)
+            return { topic, group, positions, recordsPerSecond: rateOf(group, positions) }
+          }),
       )
     const { topics: chosen, found } = chooseTopics(rates, writes, reads, query)
     const shown = topics.filter(({ name }) => chosen.includes(name))
-    const [idempotent, ends] = await Promise.all([
+    const [idempotent, bounds] = await Promise.all([
       readIdempotent(cluster, shown, unable, problems),
-      readable(cluster, partitionsOf(shown)).then(led => offsetsByKey(cluster, led, 'latest')),
+      boundsOf(cluster, partitionsOf(shown)),
     ])
     for (const { topic, producerId, transactionalId, lastTimestampMs } of idempotent ?? []) {
       const name = transactionalId ?? `producer id ${producerId}`
@@ -98,7 +94,10 @@ export class Flow {
       writes,
       reads
         .filter(({ topic }) => chosen.includes(topic))
-        .map(read => withLag(read, ends, sampledLag(this.#sources.live.group(read.group), read.topic))),
+        .map(({ positions, ...read }) => {
+          const topic = shown.find(({ name }) => name === read.topic)!
+          return { ...read, ...topicLag(topic, positions, bounds, this.#sources.live.group(read.group)) }
+        }),
     )
     return {
       nodes: await Promise.all(nodes.map(node => this.#withState(node))),
@@ -116,7 +115,13 @@ export class Flow {
     const sampled: FlowNode =
       record === null
         ? { ...node, verdict: null }
-        : { ...node, verdict: record.verdict, status: statusOf(record), lag: record.lag }
+        : {
+            ...node,
+            verdict: record.verdict,
+            status: statusOf(record),
+            lag: record.lag,
+            ...(record.unknown && { isPartial: true }),
+          }
     if (node.kind === 'group' && !(record?.members ?? 1)) return sampled
     try {
       const hasTopology = (await describeApplication(this.#cluster, node.name)) !== null
@@ -127,17 +132,4 @@ export class Flow {
       return sampled
     }
   }
-}
-
-function withLag(
-  { positions, ...read }: Read & { positions: readonly PartitionOffset[] },
-  ends: ReadonlyMap<string, number>,
-  sampled: number | undefined,
-) {
-  if (sampled !== undefined) return { ...read, lag: sampled }
-  const lag = positions.reduce(
-    (sum, position) => sum + Math.max(0, (ends.get(partitionKey(position)) ?? Number.NaN) - position.offset),
-    0,
-  )
-  return { ...read, lag: Number.isNaN(lag) ? null : lag }
 }

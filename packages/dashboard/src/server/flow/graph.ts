@@ -91,7 +91,7 @@ function connectedTo(topic: string, writes: readonly Write[], reads: readonly Re
 export function graphOf(
   rates: ReadonlyMap<string, number | null>,
   writes: readonly Write[],
-  reads: readonly (Read & { lag: number | null })[],
+  reads: readonly (Read & { lag: number | null; isPartial?: true })[],
 ): { nodes: FlowNode[]; edges: FlowEdge[] } {
   const applications = new Set(writes.map(({ group }) => group))
   const nodes = new Map<string, FlowNode>()
@@ -123,8 +123,14 @@ export function graphOf(
         recordsPerSecond: rate,
         idleMs,
       })
-    for (const { group, recordsPerSecond: rate, lag } of readers.slice(0, maxNeighbours))
-      edges.push({ from: id, to: addGroup(group), recordsPerSecond: rate, lag })
+    for (const { group, recordsPerSecond: rate, lag, isPartial } of readers.slice(0, maxNeighbours))
+      edges.push({
+        from: id,
+        to: addGroup(group),
+        recordsPerSecond: rate,
+        lag,
+        ...(isPartial && { isPartial }),
+      })
   }
   return { nodes: [...nodes.values()], edges }
 }

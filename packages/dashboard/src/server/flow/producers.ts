@@ -1,8 +1,8 @@
 import { Admin, type Cluster, KafkaError, ServerError, type TopicInfo } from '@vivarium/kafka-client'
 import { describeProducerTraffic, errorCode } from '@vivarium/kafka-protocol'
 import type { ClientProducer, IdempotentProducer, TopicProducers } from '../../api/flow.ts'
+import { maxProducers } from '../../api/limits.ts'
 
-const maxListed = 500
 /** A broker that hangs must not hold up the page. */
 const timeoutMs = 3_000
 
@@ -21,10 +21,11 @@ export async function producersOf(cluster: Cluster, name: string): Promise<Topic
   return {
     clients: clients
       .sort((a, b) => b.recordsPerSecond - a.recordsPerSecond || a.idleMs - b.idleMs)
-      .slice(0, maxListed),
+      .slice(0, maxProducers),
     clientCount: clients.length,
     completeForMs,
-    idempotent: idempotent?.sort((a, b) => b.lastTimestampMs - a.lastTimestampMs).slice(0, maxListed) ?? null,
+    idempotent:
+      idempotent?.sort((a, b) => b.lastTimestampMs - a.lastTimestampMs).slice(0, maxProducers) ?? null,
     problems,
   }
 }

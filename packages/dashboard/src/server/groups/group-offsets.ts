@@ -1,5 +1,5 @@
-import { type Cluster, KafkaError, type PartitionOffset, ServerError } from '@vivarium/kafka-client'
-import { groupProgress } from '@vivarium/kafka-client/internal'
+import { Admin, type Cluster, KafkaError, type PartitionOffset, ServerError } from '@vivarium/kafka-client'
+import { groupProgress, topicsReadBy } from '@vivarium/kafka-client/internal'
 import { errorCode, listGroups, offsetFetch } from '@vivarium/kafka-protocol'
 
 /** The number of concurrent requests when groups are fetched individually. */
@@ -11,6 +11,8 @@ const batchVersions = [8, 9] as const
 export interface GroupOffsets {
   id: string
   committed: readonly PartitionOffset[]
+  /** The topics in which it has committed offsets. If it has none, the topics that its members are assigned. */
+  topics: readonly string[]
 }
 
 export interface AllOffsets {
@@ -47,18 +49,18 @@ async function readCoordinator(cluster: Cluster, broker: number, found: GroupOff
   const batched = groups.filter(
     ({ groupType }) => newest >= batchVersions[0] && groupType.toLowerCase() !== 'share',
   )
-  const left = new Set(groups.map(({ groupId }) => groupId))
+  const left = new Map(groups.map(({ groupId, groupState }) => [groupId, groupState]))
   for (let at = 0; at < batched.length; at += groupsPerRequest) {
     const ids = batched.slice(at, at + groupsPerRequest).map(({ groupId }) => groupId)
-    for (const group of await fetchBatch(cluster, broker, ids)) {
-      found.push(group)
-      left.delete(group.id)
+    for (const { id, committed } of await fetchBatch(cluster, broker, ids)) {
+      if (committed.length === 0 && left.get(id) !== 'Empty') continue
+      found.push({ id, committed, topics: topicsReadBy({ committed }) })
+      left.delete(id)
     }
   }
-  const waiting = left.values()
+  const waiting = left.keys()
   const work = async () => {
-    for (const id of waiting)
-      found.push({ id, committed: await groupProgress(cluster, id).catch(unlessDeleted) })
+    for (const id of waiting) found.push(await readGroup(cluster, id))
   }
   await Promise.all(Array.from({ length: concurrency }, work))
   // Check the ListGroups error only now, after the listed groups were added to `found`. If some groups have
@@ -66,8 +68,20 @@ async function readCoordinator(cluster: Cluster, broker: number, found: GroupOff
   if (code !== errorCode.NONE) throw new ServerError(code, 'listing groups')
 }
 
+/** Only its members tell what a group without commits reads. */
+async function readGroup(cluster: Cluster, id: string): Promise<GroupOffsets> {
+  const committed = await groupProgress(cluster, id).catch(unlessDeleted)
+  const [group] =
+    committed.length > 0 ? [] : await new Admin(cluster).describeConsumerGroups([id]).catch(unlessDeleted)
+  return { id, committed, topics: topicsReadBy({ ...group, committed }) }
+}
+
 /** Leaves out groups with an error. */
-async function fetchBatch(cluster: Cluster, broker: number, ids: readonly string[]): Promise<GroupOffsets[]> {
+async function fetchBatch(
+  cluster: Cluster,
+  broker: number,
+  ids: readonly string[],
+): Promise<Omit<GroupOffsets, 'topics'>[]> {
   const request = { groups: ids.map(groupId => ({ groupId, topics: null })) }
   const { groups } = await cluster.broker(broker, offsetFetch, request, { versions: batchVersions })
   return groups
@@ -86,7 +100,7 @@ async function fetchBatch(cluster: Cluster, broker: number, ids: readonly string
     }))
 }
 
-function unlessDeleted(error: unknown): PartitionOffset[] {
+function unlessDeleted(error: unknown): never[] {
   if (error instanceof ServerError && error.code === errorCode.GROUP_ID_NOT_FOUND) return []
   throw error
 }

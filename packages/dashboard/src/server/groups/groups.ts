@@ -1,15 +1,14 @@
 import { applyReset, planReset, type ResetTarget } from '@vivarium/jobs/internal'
+import { Admin, type Cluster, KafkaError, type PartitionOffset, ServerError } from '@vivarium/kafka-client'
 import {
-  Admin,
-  type Cluster,
-  KafkaError,
-  type PartitionOffset,
-  ServerError,
-  type TopicPartition,
-} from '@vivarium/kafka-client'
-import { groupProgress, offsetsOf, partitionsOf } from '@vivarium/kafka-client/internal'
-import { consumerProtocolAssignment, decodeStored, errorCode } from '@vivarium/kafka-protocol'
-import { partitionName } from '@vivarium/kafka-protocol/internal'
+  groupLag,
+  groupProgress,
+  offsetsOf,
+  partitionsOf,
+  topicsReadBy,
+} from '@vivarium/kafka-client/internal'
+import { errorCode } from '@vivarium/kafka-protocol'
+import { partitionKey, partitionName } from '@vivarium/kafka-protocol/internal'
 import type { GroupRecord } from '@vivarium/monitor'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import { groupStatuses, statusOf } from '../../api/group-status.ts'
@@ -26,13 +25,13 @@ import type {
   RecordToSkip,
 } from '../../api/groups.ts'
 import { isService } from '../../api/service-groups.ts'
-import { readable } from '../brokers/broker-pings.ts'
 import { RequestError } from '../http.ts'
 import { readAt } from '../records/read-at.ts'
 import { readOffsetRanges } from '../records/read-offset-ranges.ts'
+import { boundsOf } from '../topics/partition-offsets.ts'
 import { type GroupOffsets, offsetsOfGroups } from './group-offsets.ts'
 import { reachableGroups } from './reachable-groups.ts'
-import { sampledLag } from './sampled-lag.ts'
+import { topicLag, topicsOfGroup } from './topic-lag.ts'
 
 /** The maximum number of partitions for which the dashboard shows the time lag. */
 const maxDated = 20
@@ -92,28 +91,19 @@ export class Groups {
     return { total: all.length, found: found.length, rows: page, ...(problem !== null && { problem }) }
   }
 
-  /** The groups that have committed offsets in a topic. */
+  /** The groups that read a topic. */
   async readersOf(topic: string): Promise<Reader[]> {
-    const places = partitionsOf([await this.#cluster.topic(topic)])
-    const [groups, ends] = await Promise.all([
+    const info = await this.#cluster.topic(topic)
+    const [groups, bounds] = await Promise.all([
       this.#allOffsets(),
-      readable(this.#cluster, places).then(led => offsetsOf(this.#cluster, led, 'latest')),
+      boundsOf(this.#cluster, partitionsOf([info])),
     ])
-    const endAt = new Map(ends.map(({ partition, offset }) => [partition, offset]))
     return groups
-      .map(({ id, committed }) => ({ id, read: committed.filter(place => place.topic === topic) }))
-      .filter(({ read }) => read.length > 0)
-      .map(({ id, read }) => ({
+      .filter(({ id, topics }) => topicsOfGroup(topics, this.#recordOf(id)).includes(topic))
+      .map(({ id, committed }) => ({
         id,
         look: this.#lookAt(id),
-        lag:
-          sampledLag(this.#recordOf(id), topic) ??
-          (read.every(({ partition }) => endAt.has(partition))
-            ? read.reduce(
-                (sum, { partition, offset }) => sum + Math.max(0, endAt.get(partition)! - offset),
-                0,
-              )
-            : null),
+        ...topicLag(info, committed, bounds, this.#recordOf(id)),
       }))
       .sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0) || (a.id < b.id ? -1 : 1))
   }
@@ -142,7 +132,7 @@ export class Groups {
       id: member.memberId,
       clientId: member.clientId,
       host: member.host.replace(/^\//, ''),
-      assigned: assignedTo(member.assignment),
+      assigned: member.partitions,
     }))
     const readers = Map.groupBy(
       members.flatMap(({ clientId, assigned }) =>
@@ -150,26 +140,19 @@ export class Groups {
       ),
       ({ name }) => name,
     )
-    const committed = await this.#existing(await groupProgress(this.#cluster, id))
-    const committedAt = new Map(committed.map(place => [partitionName(place), place.offset]))
-    const places = new Map(
-      [...committed, ...members.flatMap(({ assigned }) => assigned)].map(place => [
-        partitionName(place),
-        place,
-      ]),
-    )
-    const ends = await offsetsOf(this.#cluster, await readable(this.#cluster, [...places.values()]), 'latest')
-    const endAt = new Map(ends.map(place => [partitionName(place), place.offset]))
+    const progress = { ...group, committed: await groupProgress(this.#cluster, id) }
+    // Committed offsets may outlive their topic.
+    const places = partitionsOf(await this.#cluster.refresh(topicsReadBy(progress)))
+    const bounds = await boundsOf(this.#cluster, places)
+    const rows = groupLag(progress, places, bounds, this.#recordOf(id)?.presumed)
     const oldest = await this.#oldest(
-      committed.map(place => ({ ...place, end: endAt.get(partitionName(place)) ?? 0 })),
+      rows.flatMap(row => (row.lag ? { ...row, offset: row.position!, lag: row.lag } : [])),
     )
-    const partitions = [...places].map(([name, { topic, partition }]) => ({
-      topic,
-      partition,
-      oldestMs: oldest.get(name) ?? null,
-      committed: committedAt.get(name) ?? null,
-      end: endAt.get(name) ?? null,
-      reader: readerOf(readers.get(name) ?? []),
+    const partitions = rows.map(({ isAssigned: _, isUnassigned: __, ...row }) => ({
+      ...row,
+      oldestMs: oldest.get(partitionName(row)) ?? null,
+      end: bounds.ends.get(partitionKey(row)) ?? null,
+      reader: readerOf(readers.get(partitionName(row)) ?? []),
     }))
     return {
       id,
@@ -191,13 +174,15 @@ export class Groups {
     const record = this.#recordOf(id)
     if (record === null) return null
     const { verdict, lag, members, attempts = null, stuck, stalledMs, unsubscribed, oldestMs, trend } = record
-    const { lost, belowStart, beyondEnd, expiry, waitsFor } = record
+    const { lost, belowStart, beyondEnd, expiry, waitsFor, unknown } = record
     return {
+      ts: record.ts,
       verdict,
       lag,
       members,
       attempts,
       ...(oldestMs !== undefined && { oldestMs }),
+      ...(unknown && { unknown }),
       ...(trend && { trend }),
       ...(lost && { lost }),
       ...(belowStart && { belowStart }),
@@ -215,8 +200,12 @@ export class Groups {
     try {
       const found = await this.#admin.describeConfigs({ type: 'group', name: id }, keys)
       const [limit, topic] = keys.map(key => found.find(({ name }) => name === key)?.value || null)
+      // Vivarium's brokers apply the default limit only to groups that have a dead-letter topic.
+      const isDefault = found.some(({ name, source }) => name === keys[0] && source === 'DEFAULT_CONFIG')
+      const isApache = this.#cluster.levelOf('metadata.version') > 0
+      const isEndless = topic == null && isDefault && !isApache
       return {
-        mostAttempts: limit == null ? null : Number(limit),
+        mostAttempts: limit == null || isEndless ? null : Number(limit),
         topic: topic ?? null,
         letters: topic == null ? null : await this.#countRecords(topic),
       }
@@ -226,16 +215,13 @@ export class Groups {
     }
   }
 
-  /** Null if there is no such topic. */
+  /** Null if there is no such topic, or a partition is unavailable. */
   async #countRecords(name: string): Promise<number | null> {
     const [topic] = await this.#cluster.refresh([name])
     if (topic === undefined) return null
-    const places = await readable(this.#cluster, partitionsOf([topic]))
-    const [starts, ends] = await Promise.all(
-      (['earliest', 'latest'] as const).map(end => offsetsOf(this.#cluster, places, end)),
-    )
-    const sum = (list: readonly PartitionOffset[]) => list.reduce((total, { offset }) => total + offset, 0)
-    return sum(ends!) - sum(starts!)
+    const { starts, ends } = await boundsOf(this.#cluster, partitionsOf([topic]))
+    if (Math.min(starts.size, ends.size) < topic.partitions.length) return null
+    return [...ends].reduce((total, [key, end]) => total + end - starts.get(key)!, 0)
   }
 
   /**
@@ -257,10 +243,11 @@ export class Groups {
     const changes = await planReset(this.#cluster, partitions, current, targetOf(reset), () => {})
     const group = { id, isShare: type === 'share', hasMembers: members.length > 0 }
     if (!reset.isPreview) await applyReset(this.#cluster, group, changes)
-    return changes.map(({ offset, committed, ...partition }) => ({
+    return changes.map(({ offset, committed, start, ...partition }) => ({
       ...partition,
       from: committed,
       to: offset,
+      ...(committed === null && { start }),
     }))
   }
 
@@ -332,9 +319,8 @@ export class Groups {
   }
 
   /** Times of the first unread records, for the partitions that are the furthest behind. */
-  async #oldest(places: readonly (PartitionOffset & { end: number })[]): Promise<Map<string, number>> {
-    const waiting = places.filter(({ offset, end }) => offset < end)
-    const worst = waiting.sort((a, b) => b.end - b.offset - (a.end - a.offset)).slice(0, maxDated)
+  async #oldest(waiting: (PartitionOffset & { lag: number })[]): Promise<Map<string, number>> {
+    const worst = waiting.sort((a, b) => b.lag - a.lag).slice(0, maxDated)
     const times = new Map<string, number>()
     // A record may have been deleted, and a leader may have failed: the time of such a partition is left out.
     await Promise.all(
@@ -346,13 +332,6 @@ export class Groups {
         .map(reading => reading.catch(reportIfBug)),
     )
     return times
-  }
-
-  /** Committed offsets may outlive their topic. */
-  async #existing(places: readonly PartitionOffset[]): Promise<PartitionOffset[]> {
-    const topics = await this.#cluster.refresh([...new Set(places.map(({ topic }) => topic))])
-    const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
-    return places.filter(({ topic, partition }) => partition < (counts.get(topic) ?? 0))
   }
 }
 
@@ -368,17 +347,4 @@ function hasMembers(id: string, action: string): RequestError {
 
 function readerOf(readers: readonly { clientId: string }[]): string | null {
   return readers.length > 1 ? `${readers.length} members` : (readers[0]?.clientId ?? null)
-}
-
-function assignedTo(assignment: Buffer): TopicPartition[] {
-  if (assignment.length === 0) return []
-  try {
-    const { assignedPartitions } = decodeStored(consumerProtocolAssignment, assignment).value
-    return assignedPartitions.flatMap(({ topic, partitions }) =>
-      partitions.map(partition => ({ topic, partition })),
-    )
-  } catch {
-    // Members that are not consumers, such as those of Kafka Connect, use this field for other data.
-    return []
-  }
 }

@@ -11,6 +11,14 @@ const stepsMs = [
   ...[1, 1.5, 2.5, 4, 6, 10, 15, 20, 30, 45, 75, 120, 180, 300].map(minutes => minutes * 60_000),
 ]
 
+/** Samples are this far apart only if none could be taken, or if they were picked from a long time. */
+const minGapMs = 120_000
+
+/** Whether a chart must interrupt its lines between two samples that are `spanMs` apart. */
+export function isGap(spanMs: number, stepMs: number): boolean {
+  return spanMs > Math.max(minGapMs, 3 * stepMs)
+}
+
 export function stepOf({ from, to }: TimeRange): number {
   return stepsMs.find(stepMs => stepMs * maxPoints >= to - from) ?? stepsMs.at(-1)!
 }

@@ -183,9 +183,9 @@ export class History {
 
   /**
    * Returns alerts, restarts and elections, oldest first. If no range is given, returns the last hour's
-   * events from memory.
+   * events from memory. `open` are the open alerts, whose transitions may be unreadable during an outage.
    */
-  async events(asked: TimeRange): Promise<ClusterEvent[]> {
+  async events(asked: TimeRange, open: readonly AlertRecord[] = []): Promise<ClusterEvent[]> {
     const recent = this.#recent
     const range = asked.to === 0 ? { from: Date.now() - hourMs, to: Date.now() + hourMs } : asked
     const [transitions, servers, brokers] =
@@ -196,7 +196,12 @@ export class History {
             this.#servers(range).then(({ samples }) => finest(samples, recent.servers)),
             this.brokers(range).then(({ samples }) => finest(samples, recent.brokers)),
           ])
-    const events = [...alertEvents(transitions), ...serverEvents(servers), ...brokerEvents(brokers)]
+    const context = { alerts: [...transitions, ...open], stepMs: asked.to === 0 ? 0 : stepOf(range) }
+    const events = [
+      ...alertEvents(transitions),
+      ...serverEvents(servers, context),
+      ...brokerEvents(brokers, context),
+    ]
     return inRange(events, range).sort((a, b) => a.ts - b.ts)
   }
 

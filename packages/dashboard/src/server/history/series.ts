@@ -1,5 +1,6 @@
 import type { BrokerStatus, BrokersRecord } from '@vivarium/monitor'
 import type { BrokerSeries, BusyTopic, ClusterSeries, TopicSeries } from '../../api/metrics.ts'
+import { isGap } from './chart-points.ts'
 
 // Turns the monitor's samples of the brokers, oldest first, into the lines of charts. Pure.
 
@@ -7,8 +8,6 @@ type Sampled = BrokersRecord & Required<Pick<BrokersRecord, 'traffic'>>
 type TopicCounters = Sampled['traffic']['topics'][number]
 
 const shownBusiest = 5
-/** Samples are this far apart only if the monitor was down, or if they were picked from a long time. */
-const minGapMs = 120_000
 
 /** `stepMs`: the usual time between the samples. */
 export function clusterSeries(
@@ -25,6 +24,7 @@ export function clusterSeries(
     values: {
       recordsIn: steps.map(({ now, before, seconds }) => rate(now?.written, before?.written, seconds)),
       lag: steps.map(({ now }) => now?.lag ?? null),
+      unknownLag: steps.map(({ now }) => (now?.lag === undefined ? null : (now.unknownLag ?? 0))),
       offline: steps.map(({ now }) => now?.offline?.count ?? null),
       underReplicated: steps.map(({ now }) => now?.underReplicated?.count ?? null),
     },
@@ -52,7 +52,7 @@ function stepsOf(samples: readonly BrokersRecord[], stepMs: number): Step[] {
     // monitor publishes an extra sample whenever something changes, and because the monitor's clock can be
     // set back.
     if (before !== undefined && spanMs < 1_000) continue
-    if (spanMs > Math.max(minGapMs, 3 * stepMs)) steps.push({ ts: now.ts - 1, seconds: 0 })
+    if (isGap(spanMs, stepMs)) steps.push({ ts: now.ts - 1, seconds: 0 })
     else if (before !== undefined) steps.push({ ts: now.ts, now, before, seconds: spanMs / 1000 })
     before = now
   }

@@ -3,10 +3,11 @@ import { offsetsOf, partitionsOf, type RecordCursor } from '@vivarium/kafka-clie
 import type { AlertRecord, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '@vivarium/monitor'
 import { tryParseJson } from '@vivarium/platform/internal/base'
 import type { PastGroup, TimeRange } from '../../api/history.ts'
+import { maxAlertChangesInRange } from '../../api/limits.ts'
 import { RequestError } from '../http.ts'
 import { readAt } from '../records/read-at.ts'
 import { readOffsetRanges } from '../records/read-offset-ranges.ts'
-import { pointsOf, stepOf } from './chart-points.ts'
+import { isGap, pointsOf, stepOf } from './chart-points.ts'
 import { LogKinds } from './log-kinds.ts'
 import { ReadCache } from './read-cache.ts'
 
@@ -25,7 +26,6 @@ const readBytes = 64 * 1024
 const maxReads = 10
 /** Newest entries of each topic that are read for a range of time. */
 const maxEntries = 10_000
-const maxAlerts = 2_000
 const readTimeoutMs = 30_000
 /**
  * The monitor is assumed to publish a log entry within this time. The delay is longer only if the monitor was
@@ -75,12 +75,23 @@ export class StoredHistory {
     const first = ([sample]: Iterable<GroupRecord>) => sample
     const read = this.#pickingOne(stepMs, Buffer.from(id), first)
     for (const sample of await this.#points('consumer-lag', id, range, stepMs, read)) {
+      if (before !== null && isGap(sample.ts - before.ts, stepMs)) {
+        points.push({
+          ts: sample.ts - 1,
+          lag: null,
+          unknownLag: 0,
+          writtenPerSecond: null,
+          readPerSecond: null,
+        })
+        before = null
+      }
       const seconds = before === null ? 0 : (sample.ts - before.ts) / 1000
       const rise = (now: number | undefined, then: number | undefined) =>
         now === undefined || then === undefined || seconds === 0 ? null : Math.max(0, now - then) / seconds
       points.push({
         ts: sample.ts,
         lag: sample.lag,
+        unknownLag: sample.unknown ?? 0,
         writtenPerSecond: rise(sample.written, before?.written),
         readPerSecond: rise(readBy(sample), before === null ? undefined : readBy(before)),
       })
@@ -103,7 +114,7 @@ export class StoredHistory {
       for (const sample of found) {
         if (sample.traffic !== undefined) return sample
         first ??= sample
-        // Earlier releases sampled no traffic.
+        // Stored samples may have no traffic at all.
         if (!needsTraffic && sample.ts - first.ts > maxTrafficIntervalMs) break
       }
       return needsTraffic ? undefined : first
@@ -182,7 +193,7 @@ export class StoredHistory {
 
   /** Returns the alert transitions in a time range. The result may contain duplicates. */
   transitions(range: TimeRange): Promise<AlertRecord[]> {
-    return this.#between<AlertRecord>('alerts-history', range, maxAlerts)
+    return this.#between<AlertRecord>('alerts-history', range, maxAlertChangesInRange)
   }
 
   /** Returns a sample of each server for every chart point, including an extra point before the range. */

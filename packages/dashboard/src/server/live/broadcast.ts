@@ -4,9 +4,9 @@ import { streamSSE } from 'hono/streaming'
 import type { Snapshot, Update } from '../../api/live.ts'
 import { withVisibleErrors } from '../users/connector-errors.ts'
 import { visitOf } from '../users/permissions.ts'
-import { mayUse } from '../users/user.ts'
+import type { User } from '../users/user.ts'
+import { visibleTo } from '../users/visible-names.ts'
 import { summarize } from './summarize.ts'
-import { withVisibleNames } from './visible-brokers.ts'
 
 /** The maximum number of pages that listen at the same time. Each page holds a connection. */
 const maxListeners = 200
@@ -48,18 +48,11 @@ export class Broadcast {
       topics: user.topics,
       groups: user.groups,
     }
-    /** Leaves out the groups that the user may not see. */
-    const open = (update: Update): Update =>
-      update.groups === undefined || user.groups === undefined
-        ? update
-        : { ...update, groups: update.groups.filter(({ group }) => mayUse(user, 'group', group)) }
     const isBrief = c.req.query('brief') === 'true'
-    const named = (update: Update): Update =>
-      update.brokers == null || user.topics === undefined
-        ? update
-        : { ...update, brokers: withVisibleNames(update.brokers, name => mayUse(user, 'topic', name)) }
-    const shown = (update: Update) =>
-      withVisibleErrors(isBrief ? summarize(open(named(update))) : open(named(update)), masks)
+    const shown = (update: Update) => {
+      const visible = withVisibleNames(user, update)
+      return withVisibleErrors(isBrief ? summarize(visible) : visible, masks)
+    }
     const first = () => {
       const snapshot = this.#snapshot()
       return { ...shown(isBrief ? { ...snapshot, samples: [], throughput: [] } : snapshot), me }
@@ -97,4 +90,15 @@ export class Broadcast {
       stop()
     })
   }
+}
+
+/** Filters everything but the alerts, which all users see. */
+function withVisibleNames(user: User, update: Update): Update {
+  const { alerts, history, ...rest } = update
+  if (rest.brokers != null && user.topics !== undefined) {
+    // These fields describe topics and their clients in their own terms, and no page needs them.
+    const { changes, clientFailures, trafficDrops, ...brokers } = rest.brokers
+    rest.brokers = brokers
+  }
+  return { ...update, ...visibleTo(user, rest) }
 }

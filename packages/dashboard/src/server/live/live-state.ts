@@ -7,6 +7,7 @@ import type {
   Silence,
 } from '@vivarium/monitor'
 import type { PastCharts } from '../../api/history.ts'
+import { maxRecentAlertChanges } from '../../api/limits.ts'
 import type {
   BrokersView,
   Live,
@@ -20,7 +21,6 @@ import type {
 import type { Answer } from '../brokers/broker-watch.ts'
 import { sampleOf, thinned, throughputOf } from '../history/samples.ts'
 
-const maxHistory = 300
 /** Half an hour of samples of three servers, one per second. */
 const maxSamples = 5_400
 const maxThroughput = 900
@@ -246,7 +246,7 @@ export class LiveState {
   addHistory(alert: AlertRecord): void {
     if (alert.state !== 'firing' && alert.state !== 'resolved') return
     if (this.#history.some(known => known.id === alert.id)) return
-    this.#history = [alert, ...this.#history].sort((a, b) => b.ts - a.ts).slice(0, maxHistory)
+    this.#history = [alert, ...this.#history].sort((a, b) => b.ts - a.ts).slice(0, maxRecentAlertChanges)
     this.#changed.add('history')
   }
 

@@ -58,7 +58,11 @@ export class MonitorFeed {
     const { cluster, state, clock, signal } = this.#options
     while (!signal.aborted) {
       try {
-        for await (const records of readTopics(cluster, sources, { signal, fetchMaxWaitMs })) {
+        for await (const records of readTopics(cluster, sources, {
+          isReadCommitted: false,
+          signal,
+          fetchMaxWaitMs,
+        })) {
           state.setTrouble(null)
           for (const record of records) this.#takeRecord(record)
         }

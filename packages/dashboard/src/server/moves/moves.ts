@@ -1,22 +1,35 @@
 import {
+  askRebalancer,
+  keptTopicWarnings,
   liftThrottle,
   moveOf,
   OwnThrottle,
   planReplication,
+  Refusal,
+  type SavedThrottle,
   startReassignment,
   surveyBrokers,
 } from '@vivarium/jobs/internal'
-import { Admin, type Cluster, type TopicInfo, type TopicPartition } from '@vivarium/kafka-client'
-import { offsetsOf, ReplicationThrottles } from '@vivarium/kafka-client/internal'
+import { Admin, type Cluster, KafkaError, type TopicInfo, type TopicPartition } from '@vivarium/kafka-client'
+import { ReplicationThrottles } from '@vivarium/kafka-client/internal'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { background, type Clock, type Log, Semaphore, silentLog, sleep } from '@vivarium/platform'
 import { nullOnFailure, reportIfBug } from '@vivarium/platform/internal/base'
-import type { MovePlan, NewMoves, PlanQuery, RebalanceStatus, RunningMoves } from '../../api/moves.ts'
+import type {
+  DrainState,
+  MovePlan,
+  NewMoves,
+  PlanQuery,
+  RebalanceStatus,
+  RunningMoves,
+} from '../../api/moves.ts'
 import { readable } from '../brokers/broker-pings.ts'
 import { RequestError } from '../http.ts'
+import { offsetsByKey } from '../topics/partition-offsets.ts'
 import { manyTopics } from '../topics/topics.ts'
 import { type PartitionLoad, planBalance, planEmptying, planOf } from './plan.ts'
 import { cancelRebalance, rebalanceStatus } from './rebalancer.ts'
+import type { ThrottleFile } from './throttle-file.ts'
 
 /** Traffic is averaged over this period. */
 const trafficMs = 3_600_000
@@ -24,7 +37,7 @@ const watchEveryMs = 2_000
 
 /**
  * Plans, starts and cancels reassignments. When they have ended, it removes the throttle that it has set
- * itself. Showing them changes nothing.
+ * itself, also after a restart. Showing them changes nothing.
  */
 export class Moves {
   readonly #cluster: Cluster
@@ -33,6 +46,7 @@ export class Moves {
   readonly #clock: Clock
   readonly #manyTopics: number
   readonly #ownThrottle: OwnThrottle
+  readonly #file: ThrottleFile | undefined
   readonly #log: Log
   /** Lets one change of the throttle run at a time. */
   readonly #changes = new Semaphore(1)
@@ -40,14 +54,40 @@ export class Moves {
   #isWatching = false
   #isClosed = false
 
-  constructor(cluster: Cluster, clock: Clock, options: { manyTopics?: number; log?: Log } = {}) {
+  constructor(
+    cluster: Cluster,
+    clock: Clock,
+    options: { manyTopics?: number; log?: Log; file?: ThrottleFile } = {},
+  ) {
     this.#cluster = cluster
     this.#admin = new Admin(cluster)
     this.#throttles = new ReplicationThrottles(this.#admin)
     this.#clock = clock
     this.#manyTopics = options.manyTopics ?? manyTopics
-    this.#ownThrottle = new OwnThrottle(cluster)
+    this.#ownThrottle = new OwnThrottle(cluster, throttle => this.#save(throttle))
+    this.#file = options.file
     this.#log = options.log ?? silentLog
+  }
+
+  /** Takes over the throttle that this dashboard had set when it stopped. Waits for the brokers if necessary. */
+  async resume(): Promise<void> {
+    const saved = await this.#file?.read()
+    if (saved == null) return
+    await this.#change(async () => {
+      while (!this.#isClosed && (await this.#cluster.refresh([]).catch(nullOnFailure)) === null)
+        await sleep(this.#clock, watchEveryMs)
+      if (saved.clusterId === this.#cluster.clusterId) this.#ownThrottle.adopt(saved)
+    })
+  }
+
+  async #save(throttle: SavedThrottle | null): Promise<void> {
+    await this.#file
+      ?.write(this.#cluster.clusterId, throttle)
+      .catch((error: Error) =>
+        this.#warnOnce(
+          `The replication throttle would outlive a restart of the dashboard: ${error.message}. Fix: set tokenFile to a file in a writable directory`,
+        ),
+      )
   }
 
   async plan({ goal, broker, topic, replicas }: PlanQuery): Promise<MovePlan> {
@@ -63,9 +103,42 @@ export class Moves {
     const partitions = await this.#measure(topics, sizes, hasTraffic)
     if (goal !== 'empty') return planBalance(partitions, targets, goal)
     const isKnown = partitions.some(({ replicas }) => replicas.includes(broker!))
-    if (!isKnown && !this.#cluster.brokers.has(broker!))
-      throw new RequestError(404, `there is no broker ${broker}`)
-    return planEmptying(partitions, targets, broker!)
+    const drain = await this.#drainState(broker!)
+    if (!isKnown && !drain.isDrained && !this.#cluster.brokers.has(broker!))
+      throw new RequestError(404, `there is no broker ${broker}: it is not running and has no replicas`)
+    return { ...planEmptying(partitions, targets, broker!), drain }
+  }
+
+  async #drainState(broker: number): Promise<DrainState> {
+    const status = await rebalanceStatus(this.#cluster)
+    if (status === null)
+      return {
+        isDrained: false,
+        obstacle: 'The controller is Apache Kafka’s, or the dashboard lacks the ACL Alter on the cluster',
+        warnings: [],
+      }
+    const obstacle = await askRebalancer(this.#cluster, {
+      action: 'start',
+      brokers: [broker],
+      validateOnly: true,
+    }).then(
+      () => null,
+      error => {
+        if (error instanceof Refusal || error instanceof KafkaError) return error.message
+        throw error
+      },
+    )
+    const warnings = await keptTopicWarnings(this.#cluster, [...status.drained, broker])
+    return { isDrained: status.drained.includes(broker), obstacle, warnings }
+  }
+
+  /** Has the controller move all replicas off a broker, and place no new ones on it. */
+  async drain(broker: number, limit: number | null): Promise<void> {
+    await askRebalancer(this.#cluster, { action: 'start', brokers: [broker], throttle: limit ?? 0 })
+  }
+
+  async undrain(broker: number): Promise<void> {
+    await askRebalancer(this.#cluster, { action: 'undrain', brokers: [broker] })
   }
 
   start({ moves, limit }: NewMoves): Promise<void> {
@@ -189,10 +262,7 @@ export class Moves {
     // Skip empty partitions: they have no traffic, so their leaders need not look up offsets.
     const written = all.filter(partition => bytesOf(partition) > 0)
     const led = await readable(this.#cluster, written)
-    const offsets = async (at: 'earliest' | 'latest' | number) => {
-      const found = led.length === 0 ? [] : await offsetsOf(this.#cluster, led, at)
-      return new Map(found.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
-    }
+    const offsets = (at: 'earliest' | 'latest' | number) => offsetsByKey(this.#cluster, led, at)
     const [starts, ends, hourAgo] = await Promise.all([
       offsets('earliest'),
       offsets('latest'),
@@ -202,7 +272,7 @@ export class Moves {
       const name = `${partition.topic} ${partition.partition}`
       const bytes = bytesOf(partition)
       const [start = 0, end = 0] = [starts.get(name), ends.get(name)]
-      const records = end - Math.max(start, hourAgo.get(name) ?? end)
+      const records = Math.max(0, end - Math.max(start, hourAgo.get(name) ?? end))
       const recordBytes = end > start ? bytes / (end - start) : 0
       return { ...partition, bytes, bytesPerSecond: (records * recordBytes * 1000) / trafficMs }
     })
@@ -229,7 +299,7 @@ export class Moves {
     this.#isClosed = true
     if (this.#ownThrottle.isSet)
       this.#log.warn(
-        'The dashboard stops while its replication throttle is set. Fix: remove it on the page of reassignments',
+        'The dashboard stops while its replication throttle is set. The throttle stays until the dashboard runs again',
       )
   }
 }

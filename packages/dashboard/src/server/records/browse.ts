@@ -1,21 +1,19 @@
 import type { Cluster } from '@vivarium/kafka-client'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { RecordEvent, RecordQuery, RecordView } from '../../api/records.ts'
-import { offsetsAt } from './ranges.ts'
+import { offsetsByKey } from '../topics/partition-offsets.ts'
 import type { OffsetRange } from './read-offset-ranges.ts'
 import { columnsAt, fieldAt, type ScannedRecord, textOfField } from './record.ts'
 import type { Chunk, Scan } from './scan.ts'
+import { TimeMerge } from './time-merge.ts'
 
 const defaultLimit = 100
 /** Longer keys and values are loaded when the user opens the record. */
 const listedBytes = 4096
 const listedFieldLength = 400
 const progressIntervalMs = 200
-/**
- * A backward search first reads this many records of each partition, and four times as many in each further
- * round.
- */
-const firstStretch = 500
-const longestStretch = 200_000
+/** A search first reads at least this many records of each partition. */
+const firstSearchStretch = 500
 
 /** Numbers sort before texts, and records without the field last. */
 type SortKey = number | bigint | string | undefined
@@ -42,48 +40,53 @@ export class Browse {
   }
 
   async *events(): AsyncGenerator<RecordEvent> {
-    const { from, also, sort, descending } = this.#query
+    const { from, sort, descending } = this.#query
     const { problem, stretches } = this.#scan.ranges
     if (problem !== null) yield { error: problem }
-    if (from === 'live') yield* this.#report()
-    if (from !== 'live' && (sort !== '' || also !== '')) {
-      // The records of several topics are only in order by time once all have been read.
-      const isDescending = sort === '' ? from === 'newest' : descending === 'true'
-      yield* this.#top(stretches, sort || 'timestamp', isDescending)
-    } else if (from === 'newest') yield* this.#backwards()
-    else yield* this.#forwards()
+    const fullRoom = this.#room
+    if (from === 'live') yield* this.#tail()
+    else if (sort !== '') yield* this.#top(stretches, sort, descending === 'true')
+    else if (from === 'newest') yield* this.#backwards()
+    else yield* this.#merged(stretches, false)
     yield* this.#report()
+    const { hint } = this.#scan.filter
+    if (this.#room === fullRoom && this.#notice === null && hint !== null) yield { notice: hint }
     yield { finished: this.#room <= 0 ? 'limit' : 'end' }
   }
 
-  async *#forwards(): AsyncGenerator<RecordEvent> {
+  async *#tail(): AsyncGenerator<RecordEvent> {
+    yield* this.#report()
     for await (const chunk of this.#scan.read(this.#signal)) {
-      yield* this.#list(chunk.records.slice(0, this.#room).map(record => this.#view(record)))
+      yield* this.#list(chunk.records.map(record => this.#view(record)))
       yield* this.#eventsOf(chunk)
-      if (this.#room <= 0) break
     }
   }
 
-  /** Reads the log backwards in offset ranges of growing length. */
   async *#backwards(): AsyncGenerator<RecordEvent> {
     const { stretches } = this.#scan.ranges
-    const { end, search } = this.#query
-    const endOf = end === undefined ? null : await offsetsAt(this.#cluster, stretches, end)
+    const { end } = this.#query
+    const endOf = end === undefined ? null : await offsetsByKey(this.#cluster, stretches, end)
     const middle = (range: OffsetRange) =>
-      Math.max(range.offset, Math.min(range.end, endOf?.(range) ?? range.end))
+      Math.max(range.offset, Math.min(range.end, endOf?.get(partitionKey(range)) ?? range.end))
     // A late record has a timestamp within the time range, but is stored after the offset that corresponds to
     // the range's end. Late records are rare, so the log after that offset is read last.
     const inTime = stretches.map(range => ({ ...range, end: middle(range) }))
     const late = stretches.map(range => ({ ...range, offset: middle(range) }))
-    let length = search === '' ? this.#room : firstStretch
-    for (let left of [inTime, late])
-      for (; this.#room > 0; length = Math.min(length * 4, longestStretch)) {
-        left = left.filter(range => range.offset < range.end)
-        if (left.length === 0) break
-        const part = left.map(range => ({ ...range, offset: Math.max(range.offset, range.end - length) }))
-        yield* this.#top(part, 'timestamp', true)
-        left = left.map((range, index) => ({ ...range, end: part[index]!.offset }))
-      }
+    yield* this.#merged(inTime, true)
+    yield* this.#merged(late, true)
+  }
+
+  async *#merged(ranges: readonly OffsetRange[], isNewestFirst: boolean): AsyncGenerator<RecordEvent> {
+    const merge = new TimeMerge(ranges, {
+      isNewestFirst,
+      firstStretch: this.#scan.filter.isEmpty ? this.#room : Math.max(this.#room, firstSearchStretch),
+      read: stretches => this.#scan.read(this.#signal, stretches),
+      convert: record => this.#view(record),
+    })
+    while (this.#room > 0 && !merge.isAtEnd) {
+      for await (const chunk of merge.refill(this.#room)) yield* this.#eventsOf(chunk)
+      yield* this.#list(merge.take(this.#room))
+    }
   }
 
   /**

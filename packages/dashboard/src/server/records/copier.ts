@@ -1,6 +1,6 @@
 import type { Cluster, Header, OutgoingRecord, PartitionOffset } from '@vivarium/kafka-client'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
-import { isErrorHeader, originHeaders } from '../../api/dead-letters.ts'
+import { isErrorHeader, originHeader } from '../../api/dead-letters.ts'
 import type { ReplayRequest, SkipReason } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
 import type { Payload } from './decoder.ts'
@@ -77,7 +77,7 @@ export class Copier {
       if (topic === undefined)
         throw new RequestError(
           400,
-          `${describe(record)} does not name the topic it failed in. Choose a target topic`,
+          `${describe(record)} does not name the topic it failed in. Choose a target topic (--to on the command line)`,
         )
       const partitions = this.targets.get(topic) ?? (await this.#addTarget(topic))
       const { key, value, headers } = content
@@ -156,11 +156,10 @@ export class Copier {
 type Origin = { [Fact in 'topic' | 'partition' | 'offset']?: PartitionOffset[Fact] | undefined }
 
 function originOf(headers: readonly Header[]): Origin {
-  const last = (names: ReadonlySet<string>) => headers.findLast(([name]) => names.has(name))?.[1] ?? undefined
   return {
-    topic: last(originHeaders.topic)?.toString(),
-    partition: numberIn(last(originHeaders.partition)),
-    offset: numberIn(last(originHeaders.offset)),
+    topic: originHeader(headers, 'topic')?.toString(),
+    partition: numberIn(originHeader(headers, 'partition')),
+    offset: numberIn(originHeader(headers, 'offset')),
   }
 }
 
@@ -168,8 +167,8 @@ function originOf(headers: readonly Header[]): Origin {
  * Parses a partition or offset header. Spring writes these numbers in binary, and all other libraries as
  * text.
  */
-function numberIn(bytes: Buffer | undefined): number | undefined {
-  if (bytes === undefined) return undefined
+function numberIn(bytes: Buffer | null | undefined): number | undefined {
+  if (bytes == null) return undefined
   if (/^\d{1,15}$/.test(bytes.toString())) return Number(bytes.toString())
   if (bytes[0] !== 0) return undefined
   return bytes.length === 4

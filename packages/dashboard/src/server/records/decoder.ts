@@ -15,6 +15,8 @@ export interface Decoding {
   readonly schema?: string
   readonly format?: string
   readonly unionBranches?: ReadonlySet<string> | undefined
+  /** Why the schema could not be loaded from the registry. */
+  readonly schemaProblem?: string | undefined
 }
 
 /** A record as the user may see it: decoded, then masked. */
@@ -153,12 +155,15 @@ export class Decoder {
     const read = this.#schemas?.read(bytes, this.#subjects[part])
     if (read == null) return undefined
     const unionBranches = this.#schemas!.unionBranchesOf(bytes, this.#subjects[part])
-    return { bytes: read.bytes, decoding: { schema: read.schema, unionBranches } }
+    return {
+      bytes: read.bytes,
+      decoding: { schema: read.schema, unionBranches, schemaProblem: read.problem },
+    }
   }
 }
 
 /** Removes the decoder's error message, which may quote the bytes that it could not decode. */
-function withoutReason({ schema, format, unionBranches }: Decoding): Decoding {
+function withoutReason({ schema, format, ...rest }: Decoding): Decoding {
   const shortened = (text: string) => text.replace(/(, does not fit): .*/s, '$1')
-  return schema === undefined ? { format: shortened(format!) } : { schema: shortened(schema), unionBranches }
+  return schema === undefined ? { format: shortened(format!) } : { ...rest, schema: shortened(schema) }
 }

@@ -1,3 +1,4 @@
+import { getBOMEncoding } from '@exodus/bytes/encoding.js'
 import { parseLossless } from '@vivarium/platform/internal/base'
 import type { Content, ImportQuery } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
@@ -81,10 +82,8 @@ async function* decoded(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<string
   yield decode(decoder === undefined ? start : undefined, false)
 }
 
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff && second === 0xfe) return 'utf-16le'
-  if (first === 0xfe && second === 0xff) return 'utf-16be'
-  if (first !== 0 && second !== 0) return 'utf-8'
+function encodingOf(start: Uint8Array): string {
+  if (!start.subarray(0, 2).includes(0)) return getBOMEncoding(start) ?? 'utf-8'
   throw new RequestError(400, 'The file is binary, or UTF-16 without a byte order mark. Save it as UTF-8')
 }
 

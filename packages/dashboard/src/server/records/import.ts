@@ -1,9 +1,10 @@
-import type { OutgoingRecord, TopicInfo } from '@vivarium/kafka-client'
+import type { ConfigEntry, OutgoingRecord, TopicInfo } from '@vivarium/kafka-client'
 import { type Schemas, subjectsOf } from '@vivarium/registry/internal/codecs'
 import type { Content, ImportQuery } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
 import type { Formats } from './formats.ts'
 import { atLine, type FileRecord } from './import-files.ts'
+import { checkLimits } from './topic-limits.ts'
 import type { Transfer } from './transfer.ts'
 
 const maxBatchRecords = 2_000
@@ -14,19 +15,36 @@ const maxNamedFields = 10
 
 type Part = 'key' | 'value'
 
+/** The topic of an import. `configs` is null if its configuration cannot be read. */
+export type ImportTarget = TopicInfo & { configs: readonly ConfigEntry[] | null }
+
 /** Converts the records of a file to those of a topic. */
 export class Import {
-  readonly #topic: TopicInfo
+  readonly #topic: ImportTarget
   readonly #query: ImportQuery
   readonly #schemas: Schemas | null
   readonly #formats: Formats
   readonly #encoders = new Map<Part, (json: string) => Buffer>()
+  /** All records before this line have been sent. */
+  #nextLine: number
+  /** The last line of the batch that is being sent; null between batches. */
+  #sendingTo: number | null = null
 
-  constructor(topic: TopicInfo, query: ImportQuery, schemas: Schemas | null, formats: Formats) {
+  constructor(topic: ImportTarget, query: ImportQuery, schemas: Schemas | null, formats: Formats) {
     this.#topic = topic
     this.#query = query
     this.#schemas = schemas
     this.#formats = formats
+    this.#nextLine = query.fromLine
+  }
+
+  /** Tells the user how to go on after `run` has failed or was cancelled. */
+  get advice(): string {
+    const doubt =
+      this.#sendingTo === null
+        ? ''
+        : ` Some records of lines ${this.#nextLine} to ${this.#sendingTo} may have been stored, and would then be stored twice.`
+    return `To go on, import the file again from line ${this.#nextLine}.${doubt}`
   }
 
   /** Passes the records to `send` in batches, without those of aborted and open transactions. */
@@ -37,19 +55,29 @@ export class Import {
   ): Promise<void> {
     let batch: OutgoingRecord[] = []
     let bytes = 0
+    let lastLine = 0
     const flush = async () => {
       transfer.signal.throwIfAborted()
+      this.#sendingTo = lastLine
       await send(batch)
+      this.#sendingTo = null
+      this.#nextLine = lastLine + 1
       transfer.view.written += batch.length
       batch = []
       bytes = 0
     }
     const ignored = new Set<string>()
-    const notices = new Map<'ignored' | 'ambiguous', string>()
-    const notify = (kind: 'ignored' | 'ambiguous', text: string) => {
+    const notices = new Map<string, string>()
+    const notify = (kind: 'ignored' | 'ambiguous' | 'unchecked', text: string) => {
       transfer.view.notices = [...notices.set(kind, text).values()]
     }
+    if (this.#topic.configs === null)
+      notify(
+        'unchecked',
+        `The configuration of ${this.#topic.name} cannot be read, so keys and sizes are not checked.`,
+      )
     for await (const record of file) {
+      if (record.line < this.#query.fromLine) continue
       if (record.isAmbiguous && !notices.has('ambiguous'))
         notify(
           'ambiguous',
@@ -66,6 +94,7 @@ export class Import {
         if (record[part]?.schema !== undefined) await this.#loadSchema(record, part)
       const outgoing = atLine(record.line, () => this.#convert(record))
       batch.push(outgoing)
+      lastLine = record.line
       bytes += (outgoing.key?.length ?? 0) + (outgoing.value?.length ?? 0)
       for (const [name, content] of outgoing.headers!)
         bytes += headerOverheadBytes + name.length + (content?.length ?? 0)
@@ -112,6 +141,7 @@ export class Import {
         )
       record.timestampMs = ts
     }
+    checkLimits(record, this.#topic.configs ?? [], Date.now())
     return record
   }
 

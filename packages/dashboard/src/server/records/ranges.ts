@@ -1,10 +1,10 @@
-import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
-import { offsetsOf } from '@vivarium/kafka-client/internal'
-import { partitionName } from '@vivarium/kafka-protocol/internal'
+import { type Cluster, KafkaError, type TopicPartition } from '@vivarium/kafka-client'
+import { partitionKey, partitionName } from '@vivarium/kafka-protocol/internal'
 import { matchesPattern } from '../../api/patterns.ts'
 import type { Position, RecordSelection } from '../../api/records.ts'
 import { readable } from '../brokers/broker-pings.ts'
 import { RequestError } from '../http.ts'
+import { offsetsByKey } from '../topics/partition-offsets.ts'
 import type { OffsetRange } from './read-offset-ranges.ts'
 import { namesIn } from './record.ts'
 
@@ -18,6 +18,8 @@ export interface Ranges {
   stretches: OffsetRange[]
   /** A message that names the unreadable partitions; null if there are none. */
   problem: string | null
+  /** Only for a live tail: returns the partitions that have been added since the last call, from their start. */
+  findAdded?: () => Promise<OffsetRange[]>
 }
 
 /** `isOpen` tells which topics the patterns of `also` may match. */
@@ -28,39 +30,51 @@ export async function rangesOf(
   isOpen: (topic: string) => boolean,
 ): Promise<Ranges> {
   const { from, at, partition: onlyPartition, start } = selection
-  const wanted = (await partitionsOf(cluster, topic, selection.also, isOpen)).filter(
-    partition =>
-      partition.topic !== topic || onlyPartition === undefined || partition.partition === onlyPartition,
-  )
+  const list = async () =>
+    (await partitionsOf(cluster, topic, selection.also, isOpen)).filter(
+      partition =>
+        partition.topic !== topic || onlyPartition === undefined || partition.partition === onlyPartition,
+    )
+  const wanted = await list()
   if (!wanted.some(partition => partition.topic === topic))
     throw new RequestError(404, `${topic} has no partition ${onlyPartition}`)
   const led = await readable(cluster, wanted)
-  const unavailable = [...new Set(wanted).difference(new Set(led))].map(partitionName)
-  const problem = unavailable.length === 0 ? null : `The leader of ${unavailable.join(', ')} does not respond`
   const startMs = from === 'time' ? Math.max(at, start ?? 0) : start
   const [starts, ends] = await Promise.all([
-    offsetsAt(cluster, led, startMs ?? 'earliest'),
-    offsetsAt(cluster, led, 'latest'),
+    offsetsByKey(cluster, led, startMs ?? 'earliest'),
+    offsetsByKey(cluster, led, 'latest'),
   ])
-  const stretches = led.map(partition => {
-    const end = ends(partition)
+  const isAvailable = (partition: TopicPartition) =>
+    starts.has(partitionKey(partition)) && ends.has(partitionKey(partition))
+  const unavailable = wanted.filter(partition => !isAvailable(partition)).map(partitionName)
+  const problem =
+    unavailable.length === 0
+      ? null
+      : `The leader of ${unavailable.join(', ')} does not respond, or waits for its replicas`
+  const stretches = wanted.filter(isAvailable).map(partition => {
+    const [first, end] = [starts.get(partitionKey(partition))!, ends.get(partitionKey(partition))!]
     if (from === 'live') return { ...partition, offset: end, end: Number.POSITIVE_INFINITY }
-    const offset =
-      from === 'offset' && partition.topic === topic ? Math.max(at, starts(partition)) : starts(partition)
+    const offset = from === 'offset' && partition.topic === topic ? Math.max(at, first) : first
     return { ...partition, offset: Math.min(offset, end), end }
   })
-  return { stretches, problem }
+  return { stretches, problem, ...(from === 'live' && { findAdded: finderOfAdded(wanted, list) }) }
 }
 
-/** Looks up an offset in each partition. */
-export async function offsetsAt(
-  cluster: Cluster,
-  partitions: readonly TopicPartition[],
-  at: 'earliest' | 'latest' | number,
-): Promise<(partition: TopicPartition) => number> {
-  const found: PartitionOffset[] = partitions.length === 0 ? [] : await offsetsOf(cluster, partitions, at)
-  const byName = new Map(found.map(position => [partitionName(position), position.offset]))
-  return partition => byName.get(partitionName(partition))!
+function finderOfAdded(
+  initial: readonly TopicPartition[],
+  list: () => Promise<TopicPartition[]>,
+): () => Promise<OffsetRange[]> {
+  const known = new Set(initial.map(partitionName))
+  return async () => {
+    const current = await list().catch(error => {
+      // The tail outlasts an outage, and the next call finds what this one has missed.
+      if (error instanceof KafkaError && error.isRetriable) return []
+      throw error
+    })
+    const added = current.filter(partition => !known.has(partitionName(partition)))
+    for (const partition of added) known.add(partitionName(partition))
+    return added.map(partition => ({ ...partition, offset: 0, end: Number.POSITIVE_INFINITY }))
+  }
 }
 
 async function partitionsOf(

@@ -12,10 +12,11 @@
  *   the progress counters would reveal what a masked field contains.
  * - The records of a partition are returned in offset order.
  * - Matches are yielded in bounded chunks, and the event loop gets a turn about every `sliceMs`.
- * - A corrupt batch is reported in `Chunk.damage`, and the scan continues after that batch.
+ * - A corrupt batch is reported in `Chunk.damage`, and the scan continues after that batch. The same goes for
+ *   records that cannot be searched because their schema is unavailable.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { type Cluster, DamagedRecordsError } from '@vivarium/kafka-client'
+import { type Cluster, DamagedRecordsError, type TopicPartition } from '@vivarium/kafka-client'
 import type { RecordCursor } from '@vivarium/kafka-client/internal'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import type { RecordSelection, ScanProgress, TransactionEnd } from '../../api/records.ts'
@@ -33,8 +34,18 @@ export interface Chunk {
   records: ScannedRecord[]
   /** Describes records that could not be read. The scan continues after them. */
   damage?: string
+  /** The records that this step has looked at, whether they match or not. */
+  span?: Span
   /** Only in a live tail. */
   ended?: TransactionEnd[]
+}
+
+/** Consecutive records of a partition. The times are null if there are none. */
+interface Span extends TopicPartition {
+  firstMs: number | null
+  lastMs: number | null
+  /** The offset at which reading would go on. It may be far ahead in a compacted topic. */
+  nextOffset: number
 }
 
 const maxChunkRecords = 2_000
@@ -49,12 +60,16 @@ export class Scan {
   readonly progress: ScanProgress
   readonly #cluster: Cluster
   readonly #selection: RecordSelection
-  readonly #decoders: ReadonlyMap<string, Decoder>
+  readonly #decoding: Omit<DecoderOptions, 'keyFormat' | 'valueFormat'>
+  readonly #decoders = new Map<string, Decoder>()
   readonly #finder: WordFinder
   readonly #only: ReadonlySet<string> | null
   readonly #startMs: number
   readonly #endMs: number
   #latest: LatestOffsets | null = null
+  /** Says why the first record that could not be decoded was not searched. */
+  #undecoded: string | null = null
+  #hasReportedUndecoded = false
 
   constructor(
     cluster: Cluster,
@@ -64,9 +79,6 @@ export class Scan {
     decoding: Omit<DecoderOptions, 'keyFormat' | 'valueFormat'>,
   ) {
     const { from, at, start, end, only, search, latest, keyFormat, valueFormat } = selection
-    const topics = [...new Set(ranges.stretches.map(stretch => stretch.topic))]
-    const decoderOf = (name: string) =>
-      new Decoder(name, { ...decoding, ...(name === topic ? { keyFormat, valueFormat } : noFormats) })
     this.topic = topic
     this.ranges = ranges
     this.filter = new Filter(search, selection.id)
@@ -78,7 +90,8 @@ export class Scan {
     }
     this.#cluster = cluster
     this.#selection = selection
-    this.#decoders = new Map(topics.map(name => [name, decoderOf(name)]))
+    this.#decoding = decoding
+    this.#decoders.set(topic, new Decoder(topic, { ...decoding, keyFormat, valueFormat }))
     this.#finder = new WordFinder(this.filter.requiredTexts)
     this.#only =
       only === ''
@@ -100,15 +113,30 @@ export class Scan {
     const own = stretches.filter(({ topic }) => topic === this.topic)
     const rounds = this.#only === null ? [stretches] : roundsAround(own, positionsIn(this.#selection.only))
     for (const round of rounds)
-      yield* this.#visit(round, signal, (cursor, metadata) => this.#match(cursor, metadata))
+      for await (const chunk of this.#visit(round, signal, (cursor, metadata) =>
+        this.#match(cursor, metadata),
+      )) {
+        if (this.#undecoded !== null && !this.#hasReportedUndecoded) {
+          this.#hasReportedUndecoded = true
+          yield { records: [], damage: this.#undecoded }
+        }
+        yield chunk
+      }
+  }
+
+  #decoderOf(topic: string): Decoder {
+    if (!this.#decoders.has(topic))
+      this.#decoders.set(topic, new Decoder(topic, { ...this.#decoding, keyFormat: '', valueFormat: '' }))
+    return this.#decoders.get(topic)!
   }
 
   async *#findLatest(signal: AbortSignal): AsyncGenerator<Chunk> {
     const latest = new LatestOffsets()
-    yield* this.#visit(this.ranges.stretches, signal, ({ key }, metadata) => {
+    const chunks = this.#visit(this.ranges.stretches, signal, ({ key }, metadata) => {
       if (key !== null && isCommitted(metadata) && this.#isInTime(metadata)) latest.add(key, metadata)
       return null
     })
+    for await (const { span: _, ...chunk } of chunks) yield chunk
     this.#latest = latest
   }
 
@@ -119,12 +147,15 @@ export class Scan {
 
   #match(cursor: RecordCursor, metadata: Metadata): ScannedRecord | null | Promise<ScannedRecord | null> {
     const { buffer, keyStart, valueStart, valueEnd } = cursor
-    const decoder = this.#decoders.get(metadata.topic)!
+    const decoder = this.#decoderOf(metadata.topic)
     // A masked record skips the prefilter on its stored bytes. Otherwise, the progress of a search would
     // reveal whether the masked content contains the search term.
     const isMasked = decoder.isMasked(cursor)
     const mayMatch =
-      isMasked || this.#finder.mayMatch(cursor) || decoder.mayTransform(buffer[keyStart], buffer[valueStart])
+      isMasked ||
+      this.#finder.mayMatch(cursor) ||
+      this.filter.needsSample ||
+      decoder.mayTransform(buffer[keyStart], buffer[valueStart])
     if (!mayMatch || !this.#isSelected(cursor, metadata)) {
       if (valueStart >= 0 && !isMasked) this.progress.bytes += valueEnd - valueStart
       return null
@@ -132,6 +163,9 @@ export class Scan {
     const stored = { key: cursor.key, value: cursor.value, headers: cursor.headers }
     const test = () => {
       const record = new ScannedRecord(metadata, decoder.decode(stored))
+      const problem = record.visible.valueDecoding?.schemaProblem ?? record.visible.keyDecoding?.schemaProblem
+      if (problem !== undefined && !this.filter.isEmpty)
+        this.#undecoded ??= `Records of ${metadata.topic} cannot be searched, because their schema is unavailable: ${problem}. Try again later, or choose the format raw to search their bytes`
       // Count the visible size, because the stored size would reveal the length of a masked value.
       this.progress.bytes += (record.visible.stored ?? record.visible).value?.length ?? 0
       return this.filter.matches(record) ? record : null
@@ -160,15 +194,17 @@ export class Scan {
     // A live tail cannot look ahead for transaction markers, so use read_committed, with which the brokers
     // withhold records until their transaction has ended.
     const isReadCommitted = isLive && this.#selection.committed === 'true'
-    const partitions = new Map(
-      stretches.map(range => [
-        partitionName(range),
-        { end: range.end, transactions: new Transactions(this.#cluster, range) },
-      ]),
-    )
-    for await (const fetched of readOffsetRanges(this.#cluster, stretches, signal, { isReadCommitted })) {
-      const { topic, partition, records: cursor } = fetched
-      const { end, transactions } = partitions.get(partitionName(fetched))!
+    const options = { isReadCommitted, findAdded: this.ranges.findAdded }
+    const transactionsOf = new Map<OffsetRange, Transactions>()
+    for await (const { range, records: cursor } of readOffsetRanges(
+      this.#cluster,
+      stretches,
+      signal,
+      options,
+    )) {
+      const { topic, partition, end } = range
+      if (!transactionsOf.has(range)) transactionsOf.set(range, new Transactions(this.#cluster, range))
+      const transactions = transactionsOf.get(range)!
       const markers = transactions.advance(cursor.batch.buffer)
       if (isLive && markers.length > 0) {
         const first = Map.groupBy(markers, ({ producerId }) => producerId)
@@ -181,15 +217,19 @@ export class Scan {
         yield { records: [], ended }
       }
       let records: ScannedRecord[] = []
+      let span: Span = { topic, partition, firstMs: null, lastMs: null, nextOffset: range.offset }
       let sliceEndMs = performance.now() + sliceMs
       for (let step = advance(cursor); step !== false && !signal.aborted; step = advance(cursor)) {
         if (step !== true) {
           if (step.firstOffset < end)
-            yield { records: [], damage: `${partitionName(fetched)}: ${step.message}` }
+            yield { records: [], damage: `${partitionName(range)}: ${step.message}` }
           continue
         }
         const { offset, timestampMs: ts, batch } = cursor
+        span.nextOffset = offset < end ? offset + 1 : offset
         if (offset >= end) break
+        span.firstMs ??= ts
+        span.lastMs = ts
         const producerId = batch.isTransactional ? batch.producerId : undefined
         const metadata: Metadata = { topic, partition, offset, ts, producerId, transaction: undefined }
         if (producerId !== undefined)
@@ -205,18 +245,17 @@ export class Scan {
         const record = selected instanceof Promise ? await selected : selected
         if (record !== null) records.push(record)
         if (records.length < maxChunkRecords && performance.now() < sliceEndMs) continue
-        yield { records }
+        yield { records, span }
         await nextTurn()
         records = []
+        span = { ...span, firstMs: null, lastMs: null }
         sliceEndMs = performance.now() + sliceMs
       }
-      yield { records }
+      yield { records, span }
     }
     signal.throwIfAborted()
   }
 }
-
-const noFormats = { keyFormat: '', valueFormat: '' }
 
 /** Moves to the next record. Returns false at the end, and the error of a damaged batch. */
 function advance(cursor: RecordCursor): boolean | DamagedRecordsError {

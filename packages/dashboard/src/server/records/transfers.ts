@@ -1,4 +1,4 @@
-import { type OutgoingRecord, Producer } from '@vivarium/kafka-client'
+import { Admin, KafkaError, type OutgoingRecord, Producer } from '@vivarium/kafka-client'
 import type {
   ExportQuery,
   ImportQuery,
@@ -68,7 +68,14 @@ export class Transfers {
     upload: { body: AsyncIterable<Uint8Array>; sizeBytes: number | null },
   ): Promise<TransferView> {
     const { cluster, schemas, formats } = this.#records
-    const converter = new Import(await cluster.topic(requester.topic), query, schemas, formats)
+    const topic = await cluster.topic(requester.topic)
+    const configs = await new Admin(cluster)
+      .describeConfigs({ type: 'topic', name: topic.name })
+      .catch(error => {
+        if (error instanceof KafkaError) return null
+        throw error
+      })
+    const converter = new Import({ ...topic, configs }, query, schemas, formats)
     const isPreview = query.isPreview === 'true'
     const transfer = isPreview ? new Transfer('import') : this.list.start('import', requester)
     transfer.view.targets = [requester.topic]
@@ -86,8 +93,11 @@ export class Transfers {
         ? converter.run(file, transfer, async () => {})
         : this.#producing(send => converter.run(file, transfer, send)),
     )
+    if (!isPreview && transfer.view.state !== 'done') transfer.view.notices.unshift(converter.advice)
     if (error === null) return transfer.view
-    const before = isPreview ? '' : ` (${transfer.view.written} records were imported before)`
+    const before = isPreview
+      ? ''
+      : ` (${transfer.view.written} records were imported before). ${converter.advice}`
     throw new RequestError(error instanceof RequestError ? error.status : 502, error.message + before)
   }
 
@@ -107,6 +117,20 @@ export class Transfers {
       .finally(release)
       .then(() => onEnd(transfer.view))
     return transfer.view
+  }
+
+  /** Resolves when the replay has ended, and rejects if it fails. A preview only counts the copies. */
+  async replayNow(
+    requester: Requester,
+    request: ReplayRequest,
+    transfer: Transfer,
+    isPreview: boolean,
+  ): Promise<void> {
+    await this.#checkCopying(requester, request.to)
+    const scan = await this.#completeScan(requester, { ...request.where, also: '' })
+    const replay = (send: Send) => this.#replay(scan, requester, request, transfer, send)
+    await (isPreview ? replay(async () => {}) : this.#producing(replay))
+    transfer.signal.throwIfAborted()
   }
 
   async #replay(scan: Scan, requester: Requester, request: ReplayRequest, transfer: Transfer, send: Send) {

@@ -1,14 +1,14 @@
 import type { RecordCursor } from '@vivarium/kafka-client/internal'
 
 /**
- * Matches runs of printable ASCII. These characters can be compared byte by byte, because their upper and
- * lower case differ in at most one bit.
+ * Matches runs of characters that can be compared byte by byte: their upper and lower case differ in at most
+ * one bit, and no JSON encoder escapes them, as some do with `/`, `<` or `=`.
  */
-const plainParts = /[ -~]+/g
+const plainParts = /[\w .,:-]+/g
 
 /**
  * A prefilter that finds the records that may contain all search words. It searches a whole buffer of records
- * at once, which is a hundred times as fast as testing each record. Non-ASCII letters, and false matches that
+ * at once, which is a hundred times as fast as testing each record. All other characters, and false matches that
  * span two fields, are left to the exact filter.
  */
 export class WordFinder {

@@ -1,5 +1,5 @@
 import { Hono } from 'hono'
-import { aclList, newPassword, quotaChange } from '../../api/access.ts'
+import { aclList, newAcls, newPassword, quotaChange } from '../../api/access.ts'
 import type { Access } from '../access.ts'
 import { body } from '../http.ts'
 import { may } from '../users/permissions.ts'
@@ -9,7 +9,7 @@ const done = { done: true } as const
 export function accessRoutes(access: Access) {
   return new Hono()
     .get('/', may('read', 'see who may do what'), async c => c.json(await access.describe()))
-    .post('/acls', may('administer', 'create ACLs: {acls}'), body(aclList), async c => {
+    .post('/acls', may('administer', 'create ACLs: {acls}'), body(newAcls), async c => {
       await access.allow(c.req.valid('json').acls)
       return c.json(done, 201)
     })

@@ -25,7 +25,7 @@ export function brokerRoutes(brokers: Brokers) {
         try {
           requireAllTopics(c, 'configure brokers')
           const { isPublic } = await brokers.configure(id, change)
-          const value = change.value === null ? '(removed)' : isPublic ? change.value.slice(0, 300) : '***'
+          const value = change.value === null ? '(removed)' : isPublic ? change.value : '***'
           note({ action: `${action}=${value}`, result: 'done' })
         } catch (error) {
           const isRefused = error instanceof RequestError && error.status === 403

@@ -38,10 +38,13 @@ export function historyRoutes(past: History, live: LiveState) {
       c.json(await past.group(groupIdIn(c.req.param('id')), c.req.valid('query'))),
     )
     .get('/events', may('read', 'see the past'), query(recentOrRange), async c => {
-      const events = withVisibleChanges(await past.events(c.req.valid('query')), isOpenTo(c, 'topic'))
+      const events = withVisibleChanges(
+        await past.events(c.req.valid('query'), live.snapshot(Date.now()).alerts),
+        isOpenTo(c, 'topic'),
+      )
       return c.json(withVisibleErrors(events, visitOf(c).masks))
     })
-    .get('/alerts', may('read', 'see the past'), query(recentOrRange), async c => {
+    .get('/alerts', may('read', 'see the past', { isUnfiltered: true }), query(recentOrRange), async c => {
       const range = c.req.valid('query')
       const alerts = range.to === 0 ? live.history : await past.alerts(range)
       return c.json(withVisibleErrors(alerts, visitOf(c).masks))

@@ -1,10 +1,13 @@
 import { acknowledgementKey } from '@vivarium/monitor/internal'
 import { type Context, Hono } from 'hono'
+import { consequencesOf, remindingOn } from '../../api/alert-entries.ts'
+import { acknowledgement } from '../../api/alerts.ts'
 import { isAlertInScope } from '../../api/users.ts'
 import type { Incidents } from '../alerts/incidents.ts'
 import type { Silences } from '../alerts/silences.ts'
 import { withVisibleChanges } from '../history/events.ts'
-import { RequestError } from '../http.ts'
+import { query, RequestError } from '../http.ts'
+import type { LiveState } from '../live/live-state.ts'
 import { withVisibleErrors } from '../users/connector-errors.ts'
 import { isOpenTo, may, visitOf } from '../users/permissions.ts'
 
@@ -14,10 +17,11 @@ import { isOpenTo, may, visitOf } from '../users/permissions.ts'
  */
 const acknowledgedMinutes = 30 * 24 * 60
 
-export function incidentRoutes(incidents: Incidents, silences: Silences) {
+export function incidentRoutes(incidents: Incidents, silences: Silences, live: LiveState) {
   /**
    * Returns the keys under which to store the acknowledgement of incident `id`: one for its alert, and one
-   * for each causing alert that the user is allowed to acknowledge.
+   * for each cause and each alert on its card that the user is allowed to acknowledge. The card's other alerts
+   * of the same rule are separate incidents, so they count only with `withAlike=true`.
    */
   const keysOf = async (c: Context, id: string) => {
     const { user } = visitOf(c)
@@ -28,9 +32,12 @@ export function incidentRoutes(incidents: Incidents, silences: Silences) {
         `${user.name} may only acknowledge alerts about their own topics and groups`,
       )
     if (!isOpen) throw new RequestError(409, 'The incident is over')
+    const firing = live.snapshot(Date.now()).alerts.filter(({ state }) => state === 'firing')
+    const alike = c.req.query('withAlike') === 'true' ? firing.filter(({ rule }) => rule === alert.rule) : []
+    const listed = remindingOn({ follows: consequencesOf(alert, firing), alike })
     return [
       ...new Set(
-        [alert, ...causes]
+        [alert, ...causes, ...listed]
           .filter(candidate => isAlertInScope(user, candidate.labels))
           .map(acknowledgementKey),
       ),
@@ -38,21 +45,27 @@ export function incidentRoutes(incidents: Incidents, silences: Silences) {
   }
   const options = { checksScope: true }
   return new Hono()
-    .get('/:id', may('read', 'see incident {id}'), async c => {
+    .get('/:id', may('read', 'see incident {id}', { isUnfiltered: true }), async c => {
       const incident = withVisibleErrors(await incidents.describe(c.req.param('id')), visitOf(c).masks)
       return c.json({ ...incident, timeline: withVisibleChanges(incident.timeline, isOpenTo(c, 'topic')) })
     })
-    .get('/:id/status', may('read', 'see incident {id}'), async c =>
+    .get('/:id/status', may('read', 'see incident {id}', { isUnfiltered: true }), async c =>
       c.json(withVisibleErrors(await incidents.diagnose(c.req.param('id')), visitOf(c).masks)),
     )
-    .put('/:id/acknowledgement', may('write', 'acknowledge incident {id}', options), async c => {
-      const keys = await keysOf(c, c.req.param('id'))
-      await Promise.all(keys.map(key => silences.add(key, acknowledgedMinutes, visitOf(c).user.name ?? '')))
-      return c.json({ done: true } as const)
-    })
+    .put(
+      '/:id/acknowledgement',
+      may('write', 'acknowledge incident {id}', options),
+      query(acknowledgement),
+      async c => {
+        const keys = await keysOf(c, c.req.param('id'))
+        await Promise.all(keys.map(key => silences.add(key, acknowledgedMinutes, visitOf(c).user.name ?? '')))
+        return c.json({ done: true } as const)
+      },
+    )
     .delete(
       '/:id/acknowledgement',
       may('write', 'withdraw the acknowledgement of {id}', options),
+      query(acknowledgement),
       async c => {
         await Promise.all((await keysOf(c, c.req.param('id'))).map(key => silences.end(key)))
         return c.json({ done: true } as const)

@@ -1,5 +1,5 @@
 import { Hono } from 'hono'
-import { moveLimit, newMoves, planQuery } from '../../api/moves.ts'
+import { drainedBroker, moveLimit, newDrain, newMoves, planQuery } from '../../api/moves.ts'
 import { body, query, RequestError } from '../http.ts'
 import type { Moves } from '../moves/moves.ts'
 import { isOpenTo, may, visitOf } from '../users/permissions.ts'
@@ -9,11 +9,7 @@ const done = { done: true } as const
 
 export function moveRoutes(moves: Moves) {
   return new Hono()
-    .get('/', may('read', 'see reassignments'), async c => {
-      const isOpen = isOpenTo(c, 'topic')
-      const running = await moves.progress()
-      return c.json({ ...running, moves: running.moves.filter(({ topic }) => isOpen(topic)) })
-    })
+    .get('/', may('read', 'see reassignments'), async c => c.json(await moves.progress()))
     .get('/rebalance', may('read', 'see reassignments'), async c => {
       const status = await moves.rebalance()
       // Hide the reason why a rebalance is waiting from users who are restricted to some topics, because the
@@ -39,6 +35,20 @@ export function moveRoutes(moves: Moves) {
         if (wanted.limit !== null) requireAllTopics(c, 'throttle replication')
         await moves.start(wanted)
         return c.json(done, 201)
+      },
+    )
+    .post('/drain', may('administer', 'drain broker {broker} {limit=}'), body(newDrain), async c => {
+      const { broker, limit } = c.req.valid('json')
+      await moves.drain(broker, limit)
+      return c.json(done, 201)
+    })
+    .delete(
+      '/drain',
+      may('administer', 'undo the drain of broker {broker}'),
+      body(drainedBroker),
+      async c => {
+        await moves.undrain(c.req.valid('json').broker)
+        return c.json(done)
       },
     )
     .put('/limit', may('administer', 'throttle reassignments {limit=}'), body(moveLimit), async c => {

@@ -6,13 +6,17 @@ import {
   newZnode,
   znodeChangesQuery,
   znodeEdit,
+  znodeExport,
   znodeImport,
   znodePlace,
+  znodeQuery,
+  znodeRestore,
   znodeSearch,
 } from '../../api/znodes.ts'
-import { body, query } from '../http.ts'
-import { may } from '../users/permissions.ts'
+import { body, disconnect, query } from '../http.ts'
+import { may, visitOf } from '../users/permissions.ts'
 import type { ZnodeAudit } from '../znodes/znode-audit.ts'
+import type { ZnodeHistory } from '../znodes/znode-history.ts'
 import type { Znodes } from '../znodes/znodes.ts'
 
 const done = { done: true } as const
@@ -20,24 +24,30 @@ const done = { done: true } as const
 const quietly = { isNoted: false }
 
 /** Only administrators may use these routes, because znodes can hold anything, including password hashes. */
-export function znodeRoutes(znodes: Znodes, audit: ZnodeAudit, activity: ActivityReader) {
+export function znodeRoutes(
+  znodes: Znodes,
+  audit: ZnodeAudit,
+  history: ZnodeHistory,
+  activity: ActivityReader,
+) {
   return new Hono()
-    .get('/', may('administer', 'see znode {path}', quietly), query(znodePlace), async c =>
-      c.json(await znodes.read(c.req.valid('query').path)),
-    )
+    .get('/', may('administer', 'see znode {path}', quietly), query(znodeQuery), async c => {
+      const { path: where, filter } = c.req.valid('query')
+      return c.json(await znodes.read(where, filter))
+    })
     .post('/', may('administer', 'create znode {path}'), body(newZnode), async c => {
       const { path: where, data } = c.req.valid('json')
       await znodes.create(where, data)
       return c.json(done, 201)
     })
     .put('/', may('administer', 'change znode {path}'), body(znodeEdit), async c => {
-      const { path: where, data, version } = c.req.valid('json')
-      await znodes.write(where, data, version)
+      const { path: where, data, version, created } = c.req.valid('json')
+      await znodes.write(where, data, version, created)
       return c.json(done)
     })
     .put('/acl', may('administer', 'change the rights of znode {path}: {acl}'), body(aclEdit), async c => {
-      const { path: where, acl, aclVersion } = c.req.valid('json')
-      await znodes.setAcl(where, acl, aclVersion)
+      const { path: where, acl, aclVersion, created } = c.req.valid('json')
+      await znodes.setAcl(where, acl, aclVersion, created)
       return c.json(done)
     })
     .delete('/', may('administer', 'delete znode {path} and all below it'), query(znodePlace), async c => {
@@ -57,14 +67,42 @@ export function znodeRoutes(znodes: Znodes, audit: ZnodeAudit, activity: Activit
       const { path: below, text } = c.req.valid('query')
       return c.json(await znodes.search(below, text))
     })
-    .get('/export', may('administer', 'export znode {path} and all below it'), query(znodePlace), c => {
-      c.header('content-type', 'application/x-ndjson')
-      c.header('content-disposition', 'attachment; filename="znodes.jsonl"')
-      return stream(c, async out => {
-        for await (const copy of znodes.export(c.req.valid('query').path))
-          await out.write(`${JSON.stringify(copy)}\n`)
-      })
-    })
+    .get('/history', may('administer', 'see the history of znode {path}'), query(znodePlace), async c =>
+      c.json(await history.of(c.req.valid('query').path)),
+    )
+    .post(
+      '/restore',
+      may('administer', 'restore znode {path} {beforeZxid=} {isRecursive=}', { hasPreview: true }),
+      body(znodeRestore),
+      async c => c.json(await history.restore(c.req.valid('json'))),
+    )
+    .get(
+      '/export',
+      may('administer', 'export znode {path} and all below it {isPreview=}'),
+      query(znodeExport),
+      async c => {
+        const { path: where, isPreview } = c.req.valid('query')
+        await znodes.checkExport(where)
+        if (isPreview === 'true') return c.json(done)
+        c.header('content-type', 'application/x-ndjson')
+        c.header('content-disposition', 'attachment; filename="znodes.jsonl"')
+        return stream(
+          c,
+          async out => {
+            for await (const copy of znodes.export(where)) await out.write(`${JSON.stringify(copy)}\n`)
+          },
+          // A stream that simply ended would leave a file that looks whole.
+          async ({ message }) => {
+            visitOf(c).note({
+              action: `finish the export of znode ${where}`,
+              result: 'failed',
+              reason: message,
+            })
+            disconnect(c)
+          },
+        )
+      },
+    )
     .post('/import', may('administer', 'import znodes', { hasPreview: true }), body(znodeImport), async c => {
       const { znodes: list, ...options } = c.req.valid('json')
       return c.json(await znodes.import(list, options))

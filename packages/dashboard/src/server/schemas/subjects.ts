@@ -1,6 +1,7 @@
 import type { Cluster } from '@vivarium/kafka-client'
 import type { RegistryClient, StoredSchema } from '@vivarium/kafka-client/formats'
 import { RegistryRefusal, summarizeSubjects } from '@vivarium/kafka-client/internal'
+import { parseLossless } from '@vivarium/platform/internal/base'
 import { InvalidSchemaError, type ParsedSchema, type SchemaType } from '@vivarium/registry/compatibility'
 import { parseLeniently } from '@vivarium/registry/internal'
 import { referencesOf } from '@vivarium/registry/internal/codecs'
@@ -15,7 +16,7 @@ import type {
 import { readAllOffsets } from '../groups/group-offsets.ts'
 import { RequestError } from '../http.ts'
 
-/** Only this many of a subject's newest versions are shown and compared. */
+/** Only this many of a subject's newest versions are shown, and only this many are requested at once. */
 const maxVersions = 50
 
 /** Shows the subjects of a schema registry, and reports which consumers a new version would break. */
@@ -52,26 +53,31 @@ export class Subjects {
   }
 
   async describe(subject: string): Promise<SubjectDetails> {
-    const [level, versions] = await Promise.all([
+    const [level, versions, numbers] = await Promise.all([
       this.#client.compatibility(subject),
       this.#versions(subject),
+      this.#client.versions(subject),
     ])
     const shown = versions.map(({ version = 0, id, schemaType: type = 'AVRO', schema, references = [] }) => ({
       version,
       id,
       type,
-      text: type === 'PROTOBUF' ? schema : JSON.stringify(JSON.parse(schema), null, 2),
+      text: type === 'PROTOBUF' ? schema : JSON.stringify(parseLossless(schema), null, 2),
       references: references.map(({ name, subject, version }) => ({ name, subject, version })),
     }))
-    return { subject, level, versions: shown }
+    return { subject, level, versions: shown, total: numbers?.length ?? 0 }
   }
 
-  /** Returns the newest versions, in descending order. */
-  async #versions(subject: string): Promise<StoredSchema[]> {
+  /** Returns the newest `count` versions, in descending order. */
+  async #versions(subject: string, count = maxVersions): Promise<StoredSchema[]> {
     const numbers = await this.#client.versions(subject)
     if (numbers === null) throw new RequestError(404, `The schema registry has no subject ${subject}`)
-    const newest = numbers.slice(-maxVersions).reverse()
-    const found = await Promise.all(newest.map(version => this.#client.version(subject, version)))
+    const waiting = numbers.slice(-count).reverse()
+    const found: (StoredSchema | null)[] = []
+    while (waiting.length > 0) {
+      const next = waiting.splice(0, maxVersions)
+      found.push(...(await Promise.all(next.map(version => this.#client.version(subject, version)))))
+    }
     return found.filter(schema => schema !== null)
   }
 
@@ -84,11 +90,11 @@ export class Subjects {
     const schema = await this.#parse(given)
     const [refusals, versions, { groups, problems }] = await Promise.all([
       this.#client.check(subject, given),
-      this.#versions(subject),
+      this.#versions(subject, Number.POSITIVE_INFINITY),
       readAllOffsets(this.#cluster),
     ])
     const topic = subject.replace(/-(key|value)$/, '')
-    const readers = groups.filter(({ committed }) => committed.some(place => place.topic === topic))
+    const readers = groups.filter(({ topics }) => topics.includes(topic))
     const conflicts = await Promise.all(
       versions.map(async (earlier): Promise<SchemaConflict> => {
         const before = await this.#parse(earlier)
@@ -113,8 +119,18 @@ export class Subjects {
     }
   }
 
-  async register(subject: string, draft: SchemaDraft): Promise<{ id: number }> {
-    return { id: await this.#client.register(subject, asStored(draft)).catch(explainRefusal) }
+  /** A registry answers a schema that the subject has already with its old id, and adds no version. */
+  async register(subject: string, draft: SchemaDraft): Promise<{ id: number; isUnchanged?: true }> {
+    const before = await this.#client.version(subject, 'latest')
+    const id = await this.#client.register(subject, asStored(draft)).catch(explainRefusal)
+    if (before === null) return { id }
+    if (before.id === id) return { id, isUnchanged: true }
+    const earlier = (await this.#versions(subject)).find(schema => schema.id === id)?.version
+    if (earlier !== undefined && earlier > before.version!) return { id }
+    throw new RequestError(
+      409,
+      `Nothing was registered, because ${earlier === undefined ? 'an earlier version' : `version ${earlier}`} is this very schema. Version ${before.version} stays the latest. To go back, make the schema differ, for example in its documentation, or delete the later versions`,
+    )
   }
 
   async setCompatibility(subject: string, level: string): Promise<void> {

@@ -4,10 +4,9 @@ import type { Cluster } from '@vivarium/kafka-client'
 import { partitionsOf } from '@vivarium/kafka-client/internal'
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { HotKey, HotKeys } from '../../api/usage.ts'
-import { readable } from '../brokers/broker-pings.ts'
 import { readAt } from '../records/read-at.ts'
 import { type MaskRule, maskFor, originTopicsIn } from '../users/masks.ts'
-import { offsetsByKey } from './partition-offsets.ts'
+import { boundsOf } from './partition-offsets.ts'
 
 const sampleSize = 10_000
 const maxPartitions = 64
@@ -27,11 +26,10 @@ export async function findHotKeys(
   masks: readonly MaskRule[],
 ): Promise<HotKeys> {
   const all = partitionsOf([await cluster.topic(topic)])
-  const led = await readable(cluster, all)
-  const [starts, ends] = await Promise.all([
-    offsetsByKey(cluster, led, 'earliest'),
-    offsetsByKey(cluster, led, 'latest'),
-  ])
+  const { starts, ends } = await boundsOf(cluster, all)
+  const led = all.filter(
+    partition => starts.has(partitionKey(partition)) && ends.has(partitionKey(partition)),
+  )
   const filled = led
     .map(partition => ({
       ...partition,

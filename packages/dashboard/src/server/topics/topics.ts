@@ -15,13 +15,12 @@ import type {
   TopicRow,
 } from '../../api/topics.ts'
 import type { HotKeys } from '../../api/usage.ts'
-import { readable } from '../brokers/broker-pings.ts'
 import type { MaskRule } from '../users/masks.ts'
 import { ConfigReader } from './config-reader.ts'
 import { listDeletedTopics, undeleteTopic } from './deleted-topics.ts'
 import { electLeaders } from './elections.ts'
 import { findHotKeys } from './hot-keys.ts'
-import { offsetsByKey } from './partition-offsets.ts'
+import { boundsOf } from './partition-offsets.ts'
 import { Retentions } from './retentions.ts'
 
 /** A measurement of the topics is cached for this multiple of the time that the measurement took. */
@@ -126,16 +125,15 @@ export class Topics {
   async describe(name: string): Promise<TopicDetails> {
     const [topic] = await this.#cluster.refresh([name])
     if (topic === undefined) throw new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`)
-    const led = await readable(this.#cluster, partitionsOf([topic]))
-    const [starts, ends, sizes, { value: settings = [], problem }] = await Promise.all([
-      offsetsByKey(this.#cluster, led, 'earliest'),
-      offsetsByKey(this.#cluster, led, 'latest'),
+    const [{ starts, ends }, sizes, { value: settings = [], problem }] = await Promise.all([
+      boundsOf(this.#cluster, partitionsOf([topic])),
       this.#sizes(partitionsOf([topic])),
       this.#configs.read(admin => this.#settings(admin, name)),
     ])
     const hasRemote = settings.some(
       ({ name: key, value }) => key === 'remote.storage.enable' && value === 'true',
     )
+    const led = partitionsOf([topic]).filter(({ partition }) => ends.has(`${name} ${partition}`))
     const remote = hasRemote ? await remoteOffsets(this.#cluster, led) : []
     const partitions = topic.partitions.map((info, partition) => {
       const tiered = remote.find(candidate => candidate.partition === partition)
@@ -257,10 +255,8 @@ export class Topics {
     const startMs = this.#now()
     const changes = this.#changes
     try {
-      const led = await readable(this.#cluster, partitionsOf(this.#topics))
-      const [starts, ends, sizes] = await Promise.all([
-        offsetsByKey(this.#cluster, led, 'earliest'),
-        offsetsByKey(this.#cluster, led, 'latest'),
+      const [{ starts, ends }, sizes] = await Promise.all([
+        boundsOf(this.#cluster, partitionsOf(this.#topics)),
         this.#sizes(null),
       ])
       const ms = this.#now()

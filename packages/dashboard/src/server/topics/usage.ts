@@ -59,7 +59,7 @@ export class TopicUsage {
       offsetsByKey(cluster, led, 'latest'),
       this.#offsets.get(),
     ])
-    const consumed = new Set(groups.flatMap(({ committed }) => committed.map(({ topic }) => topic)))
+    const consumed = new Set(groups.flatMap(group => group.topics))
     const written = led.filter(partition => ends.get(partitionKey(partition))! > 0)
     const unconsumed = written.filter(({ topic }) => !consumed.has(topic))
     const [starts, firstRecent] = await Promise.all([

@@ -4,9 +4,10 @@ import { type AuditEntry, includesRole, isRestricted, type Role } from '../../ap
 import { addressOf, hasJsonBody, RequestError } from '../http.ts'
 import type { MaskRule } from './masks.ts'
 import { everybody, type Kind, mayUse, type User } from './user.ts'
+import { visibleTo } from './visible-names.ts'
 
-/** Longest value in the description of an action. */
-const maxValueLength = 300
+/** Longest description of a refused action. Anybody can cause those, and they have changed nothing. */
+const maxRefusalLength = 2_000
 
 /** The permissions and masks of a user. */
 export interface Access {
@@ -23,8 +24,8 @@ export interface Visit extends Access {
   readonly conditions: ((access: Access) => boolean)[]
   /** Calls `stop` if the visit is revoked, for work that outlives the response. Returns the function that ends this. */
   onRevoked(stop: () => void): () => void
-  /** Writes a line into the audit log. */
-  note(entry: Pick<AuditEntry, 'action' | 'result' | 'reason'>): void
+  /** Writes a line into the audit log. `isPolled` marks a request that an open page repeats by itself. */
+  note(entry: Pick<AuditEntry, 'action' | 'result' | 'reason'>, options?: { isPolled: boolean }): void
 }
 
 /** Lets everybody do everything. */
@@ -83,8 +84,10 @@ export type Declaration = MiddlewareHandler & { readonly role: Role }
  * - `{topics:also}` requires the same for a list of topics. The list may contain patterns, which the handler
  *   must match only against topics that the user may access.
  *
- * A change that names no topic, group or subject affects the whole cluster. By default, restricted users may
- * not make such a change. Set `checksScope` if the handler checks the user's scope itself instead.
+ * An action that needs more than the role `read`, and names no topic, group or subject, affects the whole cluster. By
+ * default, restricted users may not take it. Set `checksScope` if the handler checks the user's scope itself instead.
+ *
+ * Closed names are removed from the JSON reply (`visible-names.ts`), unless it `isUnfiltered`, as logs and alerts are.
  *
  * The audit log records every action that needs more than the role `read`, and every action with `isNoted`.
  * With `hasPreview`, previews are not logged. With `quotesRecords`, error messages are not logged.
@@ -92,7 +95,13 @@ export type Declaration = MiddlewareHandler & { readonly role: Role }
 export function may(
   role: Role,
   action: string,
-  { isNoted = role !== 'read', checksScope = false, hasPreview = false, quotesRecords = false } = {},
+  {
+    isNoted = role !== 'read',
+    checksScope = false,
+    hasPreview = false,
+    quotesRecords = false,
+    isUnfiltered = false,
+  } = {},
 ): Declaration {
   const isClusterWide = role !== 'read' && !checksScope && !/\{(topic|group|subject):/.test(action)
   const handler: MiddlewareHandler = async (c, next) => {
@@ -102,15 +111,17 @@ export function may(
     const problemOf = (user: User) =>
       !includesRole(user.role, role)
         ? `that needs the role ${role}`
-        : isClusterWide && c.req.method !== 'GET' && isRestricted(user)
+        : isClusterWide && isRestricted(user)
           ? 'that affects the whole cluster, and they are restricted to some topics or groups'
           : hiddenFrom(user, action, values)
     const problem = problemOf(user)
     if (problem !== null) {
-      note({ action: described, result: 'refused', reason: problem })
-      throw new RequestError(403, `${user.name} may not ${described}: ${problem}`)
+      const action = shortened(described)
+      note({ action, result: 'refused', reason: shortened(problem) }, { isPolled: c.req.method === 'GET' })
+      throw new RequestError(403, `${user.name} may not ${action}: ${problem}`)
     }
     conditions.push(access => problemOf(access.user) === null)
+    if (!isUnfiltered) filterReply(c)
     await next()
     if (!isNoted || (hasPreview && values.isPreview === true)) return
     const reason = (quotesRecords ? null : c.error?.message) ?? `status ${c.res.status}`
@@ -118,6 +129,17 @@ export function may(
     else note({ action: described, result: c.res.status === 403 ? 'refused' : 'failed', reason })
   }
   return Object.assign(handler, { role })
+}
+
+function filterReply(c: Context): void {
+  const json = c.json as (reply: unknown, ...rest: unknown[]) => Response
+  const filtering: typeof json = (reply, ...rest) => json(visibleTo(visitOf(c).user, reply), ...rest)
+  c.json = filtering as Context['json']
+}
+
+function shortened(text: string): string {
+  const omitted = text.length - maxRefusalLength
+  return omitted <= 0 ? text : `${text.slice(0, maxRefusalLength)}… (${omitted} more characters)`
 }
 
 /** Throws if one of the routes does not declare who may use it. */
@@ -145,7 +167,7 @@ async function valuesIn(c: Context): Promise<Record<string, unknown>> {
 function describe(action: string, values: Readonly<Record<string, unknown>>): string {
   return action
     .replace(placeholders, (placeholder, _kind, name: string, named: string) => {
-      const text = shown(values[name]).slice(0, maxValueLength)
+      const text = shown(values[name])
       const space = placeholder.startsWith(' ') ? ' ' : ''
       return text === '' ? '' : `${space}${named === '' ? '' : `${name}=`}${text}`
     })

@@ -6,8 +6,8 @@ import { type UsersSettings, userIn } from './users-file.ts'
 export const sessionMs: number = 12 * 3_600_000
 
 /**
- * Issues signed session tokens, so that the server stores no session state. A session ends after a few hours,
- * when the user's password changes, or when the user is removed from the users file.
+ * Issues signed session tokens, so that the server stores no open sessions. A session ends after a few hours, at a
+ * logout (`logouts.ts`), when the user's password changes, or when the user is removed from the users file.
  */
 export class Sessions {
   readonly #secret: string
@@ -35,4 +35,9 @@ export class Sessions {
   #sign(claim: string, password: string): string {
     return createHmac('sha256', this.#secret).update(`${claim}.${password}`).digest('base64url')
   }
+}
+
+/** The time at which a session token expires. */
+export function endOf(session: string): number {
+  return Number(session.split('.')[1])
 }

@@ -1,3 +1,4 @@
+import { raisedAlerts, zookeeperClients } from '@vivarium/kafka-client/monitoring'
 import { matchesAny } from '../../api/patterns.ts'
 import { includesRole, isRestricted, type Role } from '../../api/users.ts'
 
@@ -31,7 +32,10 @@ export function mayUse(user: User, kind: Kind, name: string): boolean {
   if (kind === 'group') return matchesAny(user.groups, name)
   // The schemas of a topic are called topic-key and topic-value.
   const topic = kind === 'subject' ? name.replace(/-(key|value)$/, '') : name
-  if (topic === auditTopic && !includesRole(user.role, 'administer')) return false
-  if (topic === silencesTopic && isRestricted(user)) return false
+  // Only administrators see the clients of ZooKeeper on their page, too.
+  const isForAdministrators = topic === auditTopic || topic === zookeeperClients.name
+  if (isForAdministrators && !includesRole(user.role, 'administer')) return false
+  // A record in either topic affects alerts beyond the user's own topics and groups.
+  if ((topic === silencesTopic || topic === raisedAlerts.name) && isRestricted(user)) return false
   return matchesAny(user.topics, topic)
 }

@@ -8,6 +8,7 @@ import { isFromElsewhere } from '../web-server/guard.ts'
 import { cookieOf, namePage, refusedPage, withRetry } from '../web-server/login-page.ts'
 import { basePathOf, publicUrlHint } from '../web-server/public-url.ts'
 import { masksOf } from './connector-errors.ts'
+import type { Logouts } from './logouts.ts'
 import { isInNetworks } from './networks.ts'
 import { OpenVisits } from './open-visits.ts'
 import { PasswordCheck } from './password-check.ts'
@@ -20,9 +21,10 @@ export interface UsersLoginOptions {
   users: Pick<UsersFile, 'current'>
   /** Signs the sessions. */
   secret: string
+  logouts: Logouts
   isSecure: boolean
   publicUrl?: string | undefined
-  note: (entry: AuditEntry) => void
+  note: (entry: AuditEntry, options?: { isPolled: boolean }) => void
   addressOf: (c: Context) => string
   log: Log
 }
@@ -33,12 +35,19 @@ export interface UsersLoginOptions {
  * visitors get the login page.
  */
 export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
-  const { users, secret, isSecure, publicUrl, note, addressOf } = options
+  const { users, secret, logouts, isSecure, publicUrl, note, addressOf } = options
   const basePath = basePathOf(publicUrl)
   const sessions = new Sessions(secret)
   const passwords = new PasswordCheck()
   const visits = new OpenVisits(users, options.log)
   const { cookie, cookieOptions } = cookieOf(secret, isSecure, basePath)
+
+  /** The request's session, if it is valid. */
+  const sessionOf = (c: Context, settings: UsersSettings) => {
+    const token = getCookie(c, cookie) ?? ''
+    const user = logouts.has(token) ? null : sessions.userWith(token, settings, Date.now())
+    return user && { token, user }
+  }
 
   const logIn = async (c: Context, settings: UsersSettings, name: string, password: string) => {
     const user = await passwords.userWith(name, password, settings)
@@ -55,6 +64,12 @@ export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
     if (isFromElsewhere(c, publicUrl))
       return c.html(refusedPage(`Another site sent this form. ${publicUrlHint}`), 403)
     if (c.req.path === '/logout') {
+      const session = sessionOf(c, settings)
+      if (session !== null) {
+        const ts = Date.now()
+        await logouts.add(session.token, ts)
+        note({ ts, person: session.user.name, address: addressOf(c), action: 'log out', result: 'done' })
+      }
       deleteCookie(c, cookie, cookieOptions)
       return c.redirect(`${basePath}/`, 303)
     }
@@ -81,7 +96,13 @@ export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
       if (user === null) return isApi ? c.json({ error }, 403) : c.html(refusedPage(error), 403)
     } else {
       if (c.req.method === 'POST' && !isApi) return answerForm(c, settings)
-      user = sessions.userWith(getCookie(c, cookie) ?? '', settings, Date.now())
+      const session = sessionOf(c, settings)
+      if (session !== null)
+        onClosed(
+          c,
+          logouts.onLogout(session.token, () => disconnect(c)),
+        )
+      user = session?.user ?? null
       const given = user === null ? credentialsIn(c) : null
       try {
         if (given !== null) user = await logIn(c, settings, ...given)
@@ -108,7 +129,7 @@ export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
       masks: masksOf(user, settings.masks),
       conditions: [],
       onRevoked: stop => visits.follow(followed, stop),
-      note: entry => note({ ts: Date.now(), person: name, address, ...entry }),
+      note: (entry, how) => note({ ts: Date.now(), person: name, address, ...entry }, how),
     }
     const followed = { settings, visit, accessIn }
     receive(c, visit)

@@ -9,7 +9,7 @@ import { createApi, type Services } from '../api.ts'
 import type { Exporter } from '../exporter.ts'
 import { hasJsonBody } from '../http.ts'
 import type { Broadcast } from '../live/broadcast.ts'
-import { may, senderOf } from '../users/permissions.ts'
+import { may, senderOf, visitOf } from '../users/permissions.ts'
 import { noteChanges } from './change-log.ts'
 import { type GuardOptions, guard } from './guard.ts'
 import type { WebFiles } from './web-files.ts'
@@ -70,7 +70,10 @@ export function createApp(options: {
   )
   app.get('/metrics', may('read', 'see the metrics'), compress(), async c => {
     try {
-      const ofCluster = await exporter.text({ allPartitions: c.req.query('partitions') === 'all' })
+      const ofCluster = await exporter.text({
+        allPartitions: c.req.query('partitions') === 'all',
+        user: visitOf(c).user,
+      })
       return c.text([ofCluster, ...prometheusText([bugsMetric], null)].join(''))
     } catch (error) {
       reportIfBug(error)

@@ -37,7 +37,7 @@ export function loginPage(problem: string): string {
 <input id="token" name="token" type="password" autocomplete="current-password" required autofocus>
 <button>Log in</button>
 </form>
-<p>The dashboard printed an address with the token when it started. The file <code>dashboard-token</code> in its data directory holds it, too.</p>`)
+<p>The token is in the file <code>dashboard-token</code> in the data directory. The dashboard’s log names that file.</p>`)
 }
 
 /** The page that asks for name and password. Its form goes to the address that the user asked for. */

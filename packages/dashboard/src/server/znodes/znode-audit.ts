@@ -2,6 +2,7 @@ import { type Cluster, type ReadFrom, readTopics } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import type { AuditRecord } from '@vivarium/monitor'
 import { tryParseJson } from '@vivarium/platform/internal/base'
+import { maxZnodeAuditEvents } from '../../api/limits.ts'
 import type { ZnodeChange, ZnodeChanges } from '../../api/znodes.ts'
 
 const topic = 'zookeeper-audit'
@@ -10,7 +11,6 @@ const topic = 'zookeeper-audit'
  * necessary, a second search starts at the znode's mtime.
  */
 const maxSearched = 10_000
-const maxChanges = 20
 /**
  * A tolerance for clock skew. A znode's mtime comes from the leader's clock. The timestamp of an audit event
  * comes from the clock of the server to which the client is connected.
@@ -42,13 +42,16 @@ export class ZnodeAudit {
     const isRepeat = ({ operation, session }: ZnodeChange, before?: ZnodeChange) =>
       operation.startsWith('ephemeral') && operation === before?.operation && session === before.session
     const distinct = newestFirst.filter((change, index) => !isRepeat(change, newestFirst[index - 1]))
-    return { isAudited: true, changes: distinct.slice(0, maxChanges) }
+    return { isAudited: true, changes: distinct.slice(0, maxZnodeAuditEvents) }
   }
 
   async #search(from: ReadFrom, path: string, changes: Map<string, ZnodeChange>): Promise<void> {
     const needle = Buffer.from(`"znode":${JSON.stringify(path)}`)
     let searched = 0
-    for await (const records of readTopics(this.#cluster, [from], { untilEnd: true })) {
+    for await (const records of readTopics(this.#cluster, [from], {
+      isReadCommitted: false,
+      untilEnd: true,
+    })) {
       for (const { value, partition, offset } of records) {
         const change = value?.includes(needle) ? changeIn(value, path) : null
         if (change !== null) changes.set(`${partition} ${offset}`, change)

@@ -1,4 +1,5 @@
 import { episodeOf, plainSummary } from '@vivarium/monitor/internal'
+import { maxAlertChangesInRange, maxRecentAlertChanges } from '../../api/limits.ts'
 import type { Brief } from '../../api/live.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { date, span, time } from '../format.ts'
@@ -63,7 +64,8 @@ export function AlertHistory() {
         )}
       </Empty>
     )
-  return [...days].map(([day, alerts]) => (
+  const isCut = changes.length >= (chosen === null ? maxRecentAlertChanges : maxAlertChangesInRange)
+  const sections = [...days].map(([day, alerts]) => (
     <section key={day} class="day">
       <h3>{day}</h3>
       <table class="history">
@@ -95,4 +97,12 @@ export function AlertHistory() {
       </table>
     </section>
   ))
+  return (
+    <>
+      {sections}
+      {isCut ? (
+        <p class="footnote">Older alerts may be missing. To see them, choose their time in the top bar.</p>
+      ) : null}
+    </>
+  )
 }

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals'
 import type { ComponentChildren, ComponentProps, VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { changed } from '../client.ts'
+import { changed, failureOf } from '../client.ts'
 import { cluster, isProduction, may } from '../live.ts'
 import { Problem } from './page.tsx'
 
@@ -44,7 +44,7 @@ export function DialogButton(
   const { text, dialog, needs, ...attributes } = props
   if (needs !== undefined && !may(needs)) return null
   return (
-    <button type="button" {...attributes} onClick={() => openDialog(dialog)}>
+    <button type="button" aria-haspopup="dialog" {...attributes} onClick={() => openDialog(dialog)}>
       {text}
     </button>
   )
@@ -91,7 +91,7 @@ export function Dialog(props: {
       changed()
       closeDialog()
     } catch (error) {
-      setProblem((error as Error).message)
+      setProblem(failureOf(error as Error))
       setRunning(false)
     }
   }

@@ -2,7 +2,8 @@ import { Layers, Send, Users, Workflow } from 'lucide-preact'
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { FlowEdge, FlowMap, FlowNode } from '../../api/flow.ts'
 import { type FlowStructure, layOutFlow, linkKey, minNodeHeight, type Point } from '../flow-layout.ts'
-import { count, rate } from '../format.ts'
+import { countAtLeast, rate } from '../format.ts'
+import { isStale } from '../live.ts'
 import { isIdle, NodeName, nodeDetail } from './flow-node.tsx'
 import { statusLabels } from './group-status.tsx'
 
@@ -68,7 +69,7 @@ export default function FlowDiagram({ nodes, edges }: Pick<FlowMap, 'nodes' | 'e
         return (
           <div
             key={node.id}
-            class={`node ${node.kind} ${statusLabels[node.status ?? 'unknown'].state}`}
+            class={`node ${node.kind} ${statusLabels[(!isStale.value && node.status) || 'unknown'].state}`}
             style={boxAround(centers.get(node.id)!, nodeWidth, nodeHeight)}
             title={nodeDetail(node)}
             onPointerEnter={() => setPointed(node.id)}
@@ -87,7 +88,8 @@ export default function FlowDiagram({ nodes, edges }: Pick<FlowMap, 'nodes' | 'e
 }
 
 function figureOf(node: FlowNode, edges: readonly FlowEdge[]): string {
-  if (node.lag !== undefined) return `lag ${count(node.lag)}`
+  const isPartial = node.isPartial || edges.some(edge => edge.to === node.id && edge.isPartial)
+  if (node.lag !== undefined) return `lag ${countAtLeast(node.lag, isPartial)}`
   const written = edges.reduce(
     (sum, edge) => sum + (edge.from === node.id ? (edge.recordsPerSecond ?? 0) : 0),
     0,

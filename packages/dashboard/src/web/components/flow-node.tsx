@@ -1,5 +1,6 @@
 import type { FlowEdge, FlowNode } from '../../api/flow.ts'
-import { count, counted, rate, span } from '../format.ts'
+import { countAtLeast, counted, rate, span } from '../format.ts'
+import { isStale } from '../live.ts'
 import { href } from '../location.ts'
 import { statusLabels } from './group-status.tsx'
 import { LongName } from './long-name.tsx'
@@ -39,7 +40,9 @@ export function nodeDetail({ kind, hosts = 1, recordsPerSecond, status }: FlowNo
       ? 'topic'
       : `topic, ${recordsPerSecond === 0 ? 'idle' : rate(recordsPerSecond)}`
   if (kind === 'producer') return hosts > 1 ? `producer, ${counted(hosts, 'host')}` : 'producer'
-  return status === undefined ? kind : `${kind}, ${statusLabels[status].text}`
+  return status === undefined
+    ? kind
+    : `${kind}, ${isStale.value ? 'last known: ' : ''}${statusLabels[status].text}`
 }
 
 export function isIdle({ idleMs = 0, recordsPerSecond }: FlowEdge): boolean {
@@ -47,10 +50,10 @@ export function isIdle({ idleMs = 0, recordsPerSecond }: FlowEdge): boolean {
 }
 
 /** The rate of an edge and its lag, as far as they are known. */
-export function edgeFacts({ recordsPerSecond, idleMs = 0, lag }: FlowEdge): string[] {
+export function edgeFacts({ recordsPerSecond, idleMs = 0, lag, isPartial }: FlowEdge): string[] {
   if (idleMs > idleAfterMs) return [`${span(idleMs)} ago`]
   return [
     ...(recordsPerSecond === null ? [] : [recordsPerSecond === 0 ? '0/s' : rate(recordsPerSecond)]),
-    ...(lag === undefined ? [] : [`lag ${count(lag)}`]),
+    ...(lag === undefined ? [] : [`lag ${countAtLeast(lag, isPartial)}`]),
   ]
 }

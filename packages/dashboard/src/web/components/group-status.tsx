@@ -3,7 +3,10 @@ import { catchUpMs, type GroupStatus, statusOf } from '../../api/group-status.ts
 import type { GroupLook } from '../../api/groups.ts'
 import { rate, span } from '../format.ts'
 import type { State } from '../health.ts'
-import { Badge } from './mark.tsx'
+import { bypass, isStale, live, nowMs } from '../live.ts'
+import { SampledBadge } from './mark.tsx'
+
+const overdueMs = 30_000
 
 export const statusLabels: Record<GroupStatus, { state: State; text: string }> = {
   'lost-records': { state: 'bad', text: 'lost records' },
@@ -14,14 +17,23 @@ export const statusLabels: Record<GroupStatus, { state: State; text: string }> =
   empty: { state: 'unknown', text: 'no members' },
   'catching-up': { state: 'good', text: 'catching up' },
   new: { state: 'unknown', text: 'new' },
+  'unknown-position': { state: 'unknown', text: 'position unknown' },
   unknown: { state: 'unknown', text: 'unknown' },
   'keeping-up': { state: 'good', text: 'keeping up' },
 }
 
-export function StatusBadge({ look }: { look: GroupLook | null }) {
+export function StatusBadge({ look, isOld }: { look: GroupLook | null; isOld?: boolean }) {
   const status = statusOf(look)
   const { state, text } = statusLabels[status]
-  return <Badge state={state}>{status === 'stalled' ? `${text} for ${span(look!.stalledMs!)}` : text}</Badge>
+  // The monitor keeps a group's last sample while one of its partitions, or its coordinator, is unavailable.
+  const { offline, underMinIsr } = live.value?.brokers ?? {}
+  const isOutage = bypass.value !== undefined || (offline?.count ?? 0) + (underMinIsr?.count ?? 0) > 0
+  const isOverdue = isOutage && look?.ts !== undefined && nowMs.value - look.ts > overdueMs
+  return (
+    <SampledBadge state={state} isOld={look !== null && (isOld || isOverdue)}>
+      {status === 'stalled' ? `${text} for ${span(look!.stalledMs!)}` : text}
+    </SampledBadge>
+  )
 }
 
 /** The change of the lag per second. */
@@ -35,14 +47,14 @@ export function LagTrend({ look }: { look: GroupLook | null }) {
     steady: { Icon: MoveRight, text: 'steady' },
   }[direction]
   return (
-    <span class={`trend ${direction}`}>
+    <span class={isStale.value ? 'trend' : `trend ${direction}`}>
       <Icon /> {text}
     </span>
   )
 }
 
 export function timeLagOf(look: GroupLook | null): string {
-  return look?.oldestMs === undefined ? '–' : span(look.oldestMs)
+  return look?.oldestMs === undefined || (look.lag === 0 && look.unknown) ? '–' : span(look.oldestMs)
 }
 
 export function catchUpOf(look: GroupLook | null): string {

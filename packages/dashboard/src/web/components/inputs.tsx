@@ -1,4 +1,5 @@
 import type { ComponentProps } from 'preact'
+import { applyEdit, withLineFeeds } from '../line-endings.ts'
 import { param, setParams } from '../location.ts'
 import { Field } from './dialog.tsx'
 
@@ -76,10 +77,17 @@ export function TextField(props: FieldProps<'input'>) {
   return <InputField {...props} autocomplete="off" />
 }
 
-export function CodeField({ label, hint, onInput, ...attributes }: FieldProps<'textarea'>) {
+/** An editor that keeps the line endings of its text. */
+export function CodeField(props: FieldProps<'textarea'> & { value: string }) {
+  const { label, hint, value, onInput, ...attributes } = props
   return (
     <Field label={label} hint={hint}>
-      <textarea class="mono" {...attributes} onInput={event => onInput(event.currentTarget.value)} />
+      <textarea
+        class="mono"
+        {...attributes}
+        value={withLineFeeds(value)}
+        onInput={event => onInput(applyEdit(value, event.currentTarget.value))}
+      />
     </Field>
   )
 }

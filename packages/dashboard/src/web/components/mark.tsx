@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import type { State } from '../health.ts'
+import { isStale } from '../live.ts'
 
 /** Shapes differ as well as colours, for colour-blind users. */
 const shapes: Record<State, { path: string; name: string }> = {
@@ -36,4 +37,15 @@ export function Badge({ state, children }: { state: State; children: ComponentCh
       <span>{children}</span>
     </span>
   )
+}
+
+/** A state from the monitor's samples. An old sample is marked, and never shows that something is well. */
+export function SampledBadge(props: {
+  state: State
+  isOld?: boolean | undefined
+  children: ComponentChildren
+}) {
+  const { state, isOld, children } = props
+  if (!isOld && !isStale.value) return <Badge state={state}>{children}</Badge>
+  return <Badge state={state === 'good' ? 'unknown' : state}>last known: {children}</Badge>
 }

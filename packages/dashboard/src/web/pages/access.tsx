@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import type { AccessView, Acl, QuotaView } from '../../api/access.ts'
-import { includesRole } from '../../api/users.ts'
-import { actions, mayDo, sentencesOf } from '../access-words.ts'
+import { mayAdministerAll } from '../../api/users.ts'
+import { actions, mayDo, principalOf, sentencesOf } from '../access-words.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { DialogButton } from '../components/dialog.tsx'
 import { ParamSelect } from '../components/inputs.tsx'
@@ -21,7 +21,7 @@ export function Access({ view }: { view: string }) {
     { text: 'Audit log', href: '/access/audit', isOpen: isAudit },
   ]
   // Without logins, there is nobody whom the audit log could name.
-  const hasAudit = me.value.name !== null && includesRole(me.value.role, 'administer')
+  const hasAudit = me.value.name !== null && mayAdministerAll(me.value)
   return isAudit ? (
     <>
       <PageHead title="Access" about="What people did on this page" />
@@ -47,10 +47,10 @@ function Permissions({ tabs }: { tabs: VNode | null }) {
         {!may('administer') || view === null ? null : (
           <>
             {view.isEnforced ? (
-              <DialogButton text="Grant access …" class="primary" dialog={<AllowProgram />} />
+              <DialogButton text="Grant access …" class="primary" dialog={<AllowProgram view={view} />} />
             ) : null}
             <DialogButton text="Add user …" dialog={<AddUser />} />
-            <DialogButton text="Set quota …" dialog={<SetQuota />} />
+            <DialogButton text="Set quota …" dialog={<SetQuota quotas={view.quotas} />} />
           </>
         )}
       </PageHead>
@@ -69,10 +69,10 @@ function Permissions({ tabs }: { tabs: VNode | null }) {
 
 /** Answers “may X do Y?”. */
 function Check({ view }: { view: AccessView }) {
-  const [who, what, name] = [param('who'), Number(param('what', '0')), param('name')]
+  const [who, what, name] = [param('who'), Number(param('what', '0')), param('name').trim()]
   const { resourceType, operation } = actions[what] ?? actions[0]
   const isAsked = who !== '' && name !== ''
-  const principal = who.includes(':') ? who : `User:${who}`
+  const principal = principalOf(who)
   const answer = isAsked ? mayDo(view, { principal, resourceType, operation, name }) : null
   const choices = actions.map(({ text }, index) => [String(index), `may ${text}`] as const)
   const field = (key: string, label: string) => (

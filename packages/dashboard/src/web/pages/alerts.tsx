@@ -1,10 +1,22 @@
 import { acknowledgedPrefix, episodeOf, plainSummary } from '@vivarium/monitor/internal'
-import { failedIn, maintenanceKey, underMaintenance } from '@vivarium/monitor/silencing'
+import {
+  failedIn,
+  isSilencedBy,
+  maintenanceKey,
+  notifiedDespite,
+  underMaintenance,
+} from '@vivarium/monitor/silencing'
 import { useState } from 'preact/hooks'
+import {
+  type AlertEntry,
+  consequencesOf,
+  entriesOf,
+  remindingOn,
+  worstFirst,
+} from '../../api/alert-entries.ts'
 import type { Brief } from '../../api/live.ts'
 import { isAlertInScope, isRestricted } from '../../api/users.ts'
-import { type AlertEntry, entriesOf, worstFirst } from '../alert-entries.ts'
-import { api, ask } from '../client.ts'
+import { api, ask, failureOf } from '../client.ts'
 import { AlertHistory, logOf, useAlertChanges } from '../components/alert-history.tsx'
 import { Dialog, DialogButton, say } from '../components/dialog.tsx'
 import { SelectField, TextField } from '../components/inputs.tsx'
@@ -144,15 +156,25 @@ export function handlingOf(alert: Alert): string {
 export function AlertActions(props: { alert: Alert; isCause: boolean; isMany: boolean }) {
   const { alert } = props
   if (!maySilence() || !isAlertInScope(me.value, alert.labels)) return null
-  const isAcknowledged = acknowledgementOf(alert) !== undefined
+  const alike = props.isMany ? firing.value.filter(({ rule }) => rule === alert.rule) : []
+  // A consequence that began after the acknowledgement has reminders of its own.
+  const isAcknowledged = [alert, ...remindingOn({ follows: consequencesOf(alert, firing.value), alike })]
+    .filter(({ labels }) => isAlertInScope(me.value, labels))
+    .every(listed => acknowledgementOf(listed) !== undefined)
   const toggle = () =>
     ask(
       api.incidents[':id'].acknowledgement[isAcknowledged ? '$delete' : '$put']({
         param: { id: episodeOf(alert) },
+        query: props.isMany ? { withAlike: 'true' } : {},
       }),
     ).then(
-      () => say(isAcknowledged ? 'Reminders resume' : 'Acknowledged: no more reminders are sent'),
-      error => say(error.message),
+      () =>
+        say(
+          isAcknowledged
+            ? 'Reminders resume'
+            : 'Acknowledged: no more reminders are sent, unless another alert begins',
+        ),
+      error => say(failureOf(error)),
     )
   return (
     <>
@@ -200,7 +222,10 @@ function Others({ title, alerts }: { title: string; alerts: readonly Alert[] }) 
       <ul class="follows">
         {alerts.map(alert => (
           <li key={alert.fingerprint}>
-            <Marked state={stateOf(alert)}>{alert.annotations.summary}</Marked>
+            <Marked state={stateOf(alert)}>
+              {alert.annotations.summary}
+              <span class="soft">{handlingOf(alert)}</span>
+            </Marked>
           </li>
         ))}
       </ul>
@@ -232,9 +257,10 @@ export function Place({ alert }: { alert: Alert }) {
 
 function AddSilence({ alert, isCause, isMany }: { alert: Alert; isCause: boolean; isMany: boolean }) {
   const failed = failedIn(alert)
+  const consequences = consequencesOf(alert, firing.value)
   const keys = [
-    ...(isCause && failed !== null
-      ? [{ key: maintenanceKey(failed), text: 'This alert and what follows from it' }]
+    ...((isCause || consequences.length > 0) && failed !== null
+      ? [{ key: maintenanceKey(failed), text: 'This alert and what follows from it, except outages' }]
       : []),
     { key: alert.fingerprint, text: 'This alert alone' },
     { key: alert.rule, text: `Every alert of ${alert.rule}` },
@@ -259,7 +285,8 @@ function AddSilence({ alert, isCause, isMany }: { alert: Alert; isCause: boolean
       />
       <SelectField label="Duration" value={minutes} options={durations} onChange={setMinutes} />
       <TextField label="Note" value={note} onInput={setNote} />
-      <p>Nobody is notified meanwhile. The alert stays on this page.</p>
+      <p>Nobody is notified of a silenced alert, but it stays on this page.</p>
+      <StillNotified silence={key} consequences={consequences} />
     </Dialog>
   )
 }
@@ -276,7 +303,7 @@ function PlanMaintenance() {
       action="Start"
       run={async () => {
         await ask(api.silences.$post({ json: { key: maintenanceKey(name), minutes: Number(minutes), note } }))
-        return `Alerts that follow from maintenance on ${name} are silenced`
+        return `Alerts that follow from maintenance on ${name} are silenced, except outages`
       }}
     >
       <SelectField
@@ -287,11 +314,27 @@ function PlanMaintenance() {
       />
       <SelectField label="Duration" value={minutes} options={durations} onChange={setMinutes} />
       <TextField label="Note" value={note} onInput={setNote} />
-      <p>
-        Nobody is notified that it is down, or what follows from that. If data cannot be read or written, you
-        still hear of it.
-      </p>
+      <p>Nobody is notified that it is down, or of the lesser alerts that follow from that.</p>
+      <StillNotified silence={maintenanceKey(name)} consequences={[]} />
     </Dialog>
+  )
+}
+
+/** Names the alerts that a silence lets through. */
+function StillNotified({ silence, consequences }: { silence: string; consequences: readonly Alert[] }) {
+  const passing = consequences.filter(
+    alert => !isSilencedBy(silence, alert) && silenceOf(alert) === undefined,
+  )
+  const name = underMaintenance(silence)
+  return (
+    <>
+      {passing.length === 0 ? null : (
+        <Problem
+          text={`This silence does not cover ${[...new Set(passing.map(({ rule }) => rule))].join(', ')}, which fire now. They can still notify, also at once. To prevent that, acknowledge the alert first.`}
+        />
+      )}
+      {name === null ? null : <p>These outages are still notified: {notifiedDespite(name).join(', ')}.</p>}
+    </>
   )
 }
 
@@ -312,7 +355,7 @@ function SilenceRow({ silence: { key, until, note } }: { silence: Brief['silence
           type="button"
           class="quiet"
           onClick={() =>
-            ask(api.silences[':key'].$delete({ param: { key } })).catch(error => say(error.message))
+            ask(api.silences[':key'].$delete({ param: { key } })).catch(error => say(failureOf(error)))
           }
         >
           End

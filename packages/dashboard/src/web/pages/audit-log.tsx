@@ -1,14 +1,17 @@
+import { maxAuditEntries } from '../../api/limits.ts'
 import type { AuditEntry } from '../../api/users.ts'
 import { api, ask, useSearch } from '../client.ts'
 import { Marked } from '../components/mark.tsx'
-import { Empty, RequestState } from '../components/page.tsx'
+import { Empty, Problem, RequestState } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
 import { Table } from '../components/table.tsx'
-import { dateTime } from '../format.ts'
-import { nowMs } from '../live.ts'
+import { count, dateTime } from '../format.ts'
+import { me, nowMs } from '../live.ts'
 import { param } from '../location.ts'
 
 const everyMs = 5_000
+/** A search may read the whole log. */
+const searchEveryMs = 60_000
 
 /** Lists who did what in the dashboard, newest first. */
 export function AuditLog() {
@@ -17,14 +20,27 @@ export function AuditLog() {
     'audit',
     search,
     () => ask(api.audit.$get({ query: { search } })),
-    everyMs,
+    search === '' ? everyMs : searchEveryMs,
   )
+  const unstored = entries?.filter(({ isUnstored }) => isUnstored).length ?? 0
+  if (me.value.name === null)
+    return (
+      <Empty>
+        The audit log needs users. Add the first with <code>vivarium users add NAME --role admin</code>, and
+        restart the dashboard.
+      </Empty>
+    )
   return (
     <>
       <div class="tools">
         <SearchBox label="Search names and actions" />
       </div>
       <RequestState value={entries} error={error} />
+      {unstored === 0 ? null : (
+        <Problem
+          text={`Kafka has not stored ${count(unstored)} of these entries yet. A restart of the dashboard would take them off this page.`}
+        />
+      )}
       {entries === null ? null : entries.length === 0 ? (
         <Empty>{search === '' ? 'Nobody has done anything yet.' : 'Nothing matches the search.'}</Empty>
       ) : (
@@ -43,6 +59,9 @@ export function AuditLog() {
           ]}
         />
       )}
+      {entries?.length === maxAuditEntries ? (
+        <p class="footnote">These are the newest {maxAuditEntries} entries. Search to find older ones.</p>
+      ) : null}
     </>
   )
 }

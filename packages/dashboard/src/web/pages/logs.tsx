@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { LogKind } from '../../api/logs.ts'
-import { api, ask, useAnswer, useSearch } from '../client.ts'
+import { api, ask, useSearch } from '../client.ts'
 import { ParamSelect } from '../components/inputs.tsx'
 import { LogText, shortened } from '../components/log-text.tsx'
 import { Mark } from '../components/mark.tsx'
@@ -21,6 +21,7 @@ const liveMs = 2_000
  */
 const rowsPerStep = 100
 const maxRows = 500
+const entriesPerStep = 300
 const newest = { from: '0', to: '0' }
 const levels = Object.entries({ INFO: 'All levels', WARN: 'Warnings and errors', ERROR: 'Errors' })
 const orders = Object.entries({ '': 'Grouped by kind', time: 'Newest first' })
@@ -143,20 +144,39 @@ function Kind({ kind, query }: { kind: LogKind; query: Query }) {
 }
 
 function Entries({ template, query }: { template: string; query: Query }) {
-  const { value: entries } = useAnswer(
+  const [limit, setLimit] = useState(entriesPerStep)
+  // One entry more than is shown tells whether there are others.
+  const { value: entries, error } = useSearch(
     `${template} ${JSON.stringify(query)} ${range.value?.key}`,
-    () => ask(api.logs.entries.$get({ query: { ...query, template, ...(range.value?.bounds() ?? newest) } })),
+    String(limit),
+    () =>
+      ask(
+        api.logs.entries.$get({
+          query: { ...query, template, count: limit + 1, ...(range.value?.bounds() ?? newest) },
+        }),
+      ),
     range.value?.everyMs ?? liveMs,
   )
   return (
-    <ol class={`entries mono${template === '' ? ' whole' : ''}`}>
-      {entries?.map((entry, index) => (
-        <li key={`${entry.ts} ${entry.server} ${index}`}>
-          {states[entry.level] === undefined ? null : <Mark state={states[entry.level]!} />}{' '}
-          <time>{dateTime(entry.ts, nowMs.peek())}</time> <span class="soft">{entry.server}</span>{' '}
-          <LogText message={entry.message} stack={entry.stack} />
-        </li>
-      ))}
-    </ol>
+    <>
+      <RequestState value={entries} error={error} />
+      <ol class={`entries mono${template === '' ? ' whole' : ''}`}>
+        {entries?.slice(0, limit).map((entry, index) => (
+          <li key={`${entry.ts} ${entry.server} ${index}`}>
+            {states[entry.level] === undefined ? null : <Mark state={states[entry.level]!} />}{' '}
+            <time>{dateTime(entry.ts, nowMs.peek())}</time> <span class="soft">{entry.server}</span>{' '}
+            <LogText message={entry.message} stack={entry.stack} />
+          </li>
+        ))}
+      </ol>
+      {entries === null || entries.length <= limit ? null : (
+        <p class="below soft">
+          These are the newest {count(limit)} entries.
+          <button type="button" onClick={() => setLimit(limit * 2)}>
+            Show older entries
+          </button>
+        </p>
+      )}
+    </>
   )
 }

@@ -17,7 +17,7 @@ import {
   servicesOf,
   splitIn,
 } from '../health.ts'
-import { cluster, firing, freshness, lacks, live, nowMs } from '../live.ts'
+import { cluster, firing, freshness, isStale, lacks, live, nowMs } from '../live.ts'
 import { isFetching } from '../quorum-health.ts'
 import { range } from '../range.ts'
 import { ClusterCharts, useBrokers } from './brokers/cluster-charts.tsx'
@@ -38,12 +38,11 @@ const tiles = {
 export function Overview() {
   const state = live.value
   if (state === null) return <PageHead title="Overview" />
-  const { kind, ageMs, reason } = freshness.value
-  const isStale = kind === 'old'
-  const outage = isStale ? null : outageIn(state)
+  const { ageMs, reason } = freshness.value
+  const outage = isStale.value ? null : outageIn(state)
   const alerts = alertStatements(state, nowMs.value)
   const figures = figuresOf(state)
-  const parts = partsOf(state, isStale, lacks.value).map(
+  const parts = partsOf(state, isStale.value, lacks.value).map(
     ({ name, state: health, text, note, detail, href }) => {
       const [part, whole] = figures[name]
       const { title, unit } = tiles[name]
@@ -69,11 +68,11 @@ export function Overview() {
     <>
       <div class={outage === null ? undefined : 'headline outage'}>
         <PageHead
-          title={outage ?? verdictOf(healthOf(state, nowMs.value, isStale, lacks.value))}
+          title={outage ?? verdictOf(healthOf(state, nowMs.value, isStale.value, lacks.value))}
           about={outage === null ? <About /> : causeOfOutage(state)}
         />
       </div>
-      {isStale && ageMs !== null ? (
+      {isStale.value && ageMs !== null ? (
         <Problem
           text={`This was ${span(ageMs)} ago: no new data arrives. ${reason ?? 'Check the monitor’s log.'}`}
         />
@@ -100,7 +99,7 @@ export function Overview() {
       ) : (
         <KafkaOverview>
           {parts}
-          {servicesOf(state, isStale).map(service => (
+          {servicesOf(state, isStale.value).map(service => (
             <Tile key={service.title} {...service}>
               <span class="soft">{service.detail}</span>
             </Tile>
@@ -213,7 +212,10 @@ function Tile(props: {
   href?: string
   children: ComponentChildren
 }) {
-  const { title, state, figure, unit, href, children } = props
+  const { title, figure, unit, href, children } = props
+  // Every tile shows the monitor's samples, and an old sample cannot show that something is well.
+  const isOutdated = isStale.value && props.state === 'good'
+  const state = isOutdated ? 'unknown' : props.state
   const content = (
     <>
       <span class="title">
@@ -222,6 +224,7 @@ function Tile(props: {
       <span class="figure">
         {figure} <small>{unit}</small>
       </span>
+      {isOutdated ? <span>Last known</span> : null}
       {children}
     </>
   )

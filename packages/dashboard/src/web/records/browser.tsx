@@ -110,11 +110,12 @@ function isFiltered(): boolean {
 
 function Progress(props: { reading: Reading; selected: number; onRelease(): void }) {
   const { reading, selected, onRelease } = props
-  const { scanned, total, bytes: read, state, records, held } = reading
+  const { scanned, total, bytes: read, state, records, held, arrived } = reading
   const shown = count(records.length)
   const found = `${state === 'limit' ? 'First ' : ''}${shown} found; scanned ${counted(scanned, 'record')} (${bytes(read)})`
+  const followed = arrived > records.length + held.length ? `${shown} of ${count(arrived)}` : shown
   const text = isLive()
-    ? `${shown} new${state === 'reading' ? '; waiting for more' : ''}`
+    ? `${followed} new${state === 'reading' ? '; waiting for more' : ''}`
     : isFiltered()
       ? found
       : state === 'end'

@@ -1,8 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { TransferView } from '../../api/records.ts'
-import { ask, changed } from '../client.ts'
+import { ask, changed, failureOf } from '../client.ts'
 import { Dialog, Field, say } from '../components/dialog.tsx'
-import { Checkbox, SelectField } from '../components/inputs.tsx'
+import { Checkbox, InputField, SelectField } from '../components/inputs.tsx'
 import { Problem } from '../components/page.tsx'
 import { counted } from '../format.ts'
 import { skippedIn } from './transfer-words.ts'
@@ -24,10 +24,15 @@ export function ImportRecords({ topic }: { topic: string }) {
   const [as, setAs] = useState('jsonl')
   const [keepsPartitions, setKeepsPartitions] = useState(false)
   const [keepsTimestamps, setKeepsTimestamps] = useState(false)
+  const [fromLine, setFromLine] = useState('')
   const [preview, setPreview] = useState<TransferView | Error | null>(null)
   const upload = (isPreview: boolean, signal: AbortSignal | null = null) => {
     const flags = Object.entries({ keepsPartitions, keepsTimestamps, isPreview }).filter(([, isSet]) => isSet)
-    const url = urlOf(topic, 'import', { as, ...Object.fromEntries(flags.map(([name]) => [name, 'true'])) })
+    const url = urlOf(topic, 'import', {
+      as,
+      fromLine,
+      ...Object.fromEntries(flags.map(([name]) => [name, 'true'])),
+    })
     const headers = { 'content-type': 'application/octet-stream' }
     return ask<TransferView>(fetch(url, { method: 'POST', headers, body: file, signal }))
   }
@@ -38,7 +43,7 @@ export function ImportRecords({ topic }: { topic: string }) {
     const show = (result: TransferView | Error) => stopping.signal.aborted || setPreview(result)
     upload(true, stopping.signal).then(show, show)
     return () => stopping.abort()
-  }, [file, as, keepsPartitions, keepsTimestamps])
+  }, [file, as, fromLine, keepsPartitions, keepsTimestamps])
   const choose = (chosen: File | null) => {
     setFile(chosen)
     const extension = chosen?.name.split('.').at(-1)?.toLowerCase()
@@ -51,7 +56,7 @@ export function ImportRecords({ topic }: { topic: string }) {
       action="Import"
       isReady={checked !== null && checked.written > 0}
       run={async () => {
-        upload(false).then(changed, error => say(error.message))
+        upload(false).then(changed, error => say(failureOf(error)))
         expectTransfer()
         return 'The import has started. Keep this tab open'
       }}
@@ -66,6 +71,14 @@ export function ImportRecords({ topic }: { topic: string }) {
           <Checkbox label="Keep timestamps" checked={keepsTimestamps} onChange={setKeepsTimestamps} />
         </div>
       )}
+      <InputField
+        label="From line"
+        hint="Empty: all lines"
+        type="number"
+        min="1"
+        value={fromLine}
+        onInput={setFromLine}
+      />
       <Problem text={preview instanceof Error ? preview.message : null} />
       <p role="status">
         {checked !== null

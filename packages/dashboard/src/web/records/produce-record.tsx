@@ -11,6 +11,7 @@ type Part = 'key' | 'value'
 /** A value of null stays null until the user types into it. */
 type Header = readonly [name: string, text: string | null]
 const parts = ['key', 'value'] as const
+const schemaRetryMs = 5_000
 
 /**
  * Produces a copy of a listed record, which the user may edit first. The record is fetched again, because the
@@ -19,12 +20,17 @@ const parts = ['key', 'value'] as const
 export function ProduceAgain({ topic, record }: { topic: string; record: RecordView }) {
   // Only the schemas of a registry can encode JSON, so anything else is edited as it is stored.
   const formatOf = (part: Part) => (record[part]?.schema === undefined ? 'raw' : '')
-  const { value: whole, error } = useAnswer('whole record', () =>
-    loadRecord(topic, record, { keyFormat: formatOf('key'), valueFormat: formatOf('value') }),
-  )
-  if (whole !== null && !isTruncated(whole)) return <ProduceRecord topic={topic} copy={whole} />
+  const { value: loaded, error } = useAnswer('whole record', async () => {
+    const [copy, stored] = await Promise.all([
+      loadRecord(topic, record, { keyFormat: formatOf('key'), valueFormat: formatOf('value') }),
+      loadRecord(topic, record, { keyFormat: 'raw', valueFormat: 'raw' }),
+    ])
+    return { copy, stored }
+  })
+  if (loaded !== null && !Object.values(loaded).some(isTruncated))
+    return <ProduceRecord topic={topic} {...loaded} />
   const problem =
-    whole === null ? error : 'The record is too large to edit here. Select it and copy it instead.'
+    loaded === null ? error : 'The record is too large to edit here. Select it and copy it instead.'
   return problem === null ? null : (
     <Note title={`Produce to ${topic}`}>
       <Problem text={problem} />
@@ -32,20 +38,24 @@ export function ProduceAgain({ topic, record }: { topic: string; record: RecordV
   )
 }
 
-/** Produces a record, which may begin as a copy of another. */
-export function ProduceRecord({ topic, copy }: { topic: string; copy?: RecordView }) {
-  const { value: schemas, error } = useAnswer(`schemas of ${topic}`, () =>
-    ask(api.topics[':name'].schemas.$get({ param: { name: topic } })),
+/**
+ * Produces a record, which may begin as a `copy` of another. A key or value that the user does not edit keeps
+ * its `stored` bytes, and with them its version of the schema.
+ */
+export function ProduceRecord(props: { topic: string; copy?: RecordView; stored?: RecordView }) {
+  const { topic, copy, stored } = props
+  const { value: schemas, error } = useAnswer(
+    `schemas of ${topic}`,
+    () => ask(api.topics[':name'].schemas.$get({ param: { name: topic } })),
+    schemaRetryMs,
   )
   const copied = copy?.headers ?? []
   const unread = [copy?.key, copy?.value, ...copied.map(([, content]) => content)].filter(
     content => !isDecoded(content),
   )
   const isBinary = unread.some(content => content && 'base64' in content)
-  const [texts, setTexts] = useState({
-    key: textOf(copy?.key, isBinary),
-    value: textOf(copy?.value, isBinary),
-  })
+  const [initial] = useState({ key: textOf(copy?.key, isBinary), value: textOf(copy?.value, isBinary) })
+  const [texts, setTexts] = useState(initial)
   /** Parts that are produced without a schema, although the topic has one. */
   const [plain, setPlain] = useState<readonly Part[]>(
     copy === undefined ? [] : parts.filter(part => !isDecoded(copy[part])),
@@ -55,12 +65,27 @@ export function ProduceRecord({ topic, copy }: { topic: string; copy?: RecordVie
   )
   const [isTombstone, setTombstone] = useState(copy?.value === null)
   const hasEmptyKey = copy?.key != null && textOf(copy.key, false) === ''
-  const [partition, setPartition] = useState('')
-  const withSchema = parts.filter(part => schemas?.[part] != null && !plain.includes(part))
+  const [chosenPartition, setPartition] = useState<string | null>(null)
+  // The original's producer may have had another partitioner, so the key alone does not find its partition.
+  const partition =
+    chosenPartition ?? (copy !== undefined && texts.key === initial.key ? `${copy.partition}` : '')
+  const isAsJson = (part: Part) =>
+    (schemas?.[part] != null || isDecoded(copy?.[part])) && !plain.includes(part)
+  const isKept = (part: Part) => isDecoded(copy?.[part]) && isAsJson(part) && texts[part] === initial[part]
+  const withSchema = parts.filter(part => isAsJson(part) && !isKept(part))
+  const isNull = { key: texts.key === '' && !hasEmptyKey, value: isTombstone }
+  const needsSchemas = parts.some(part => !isNull[part] && !isKept(part) && !plain.includes(part))
+  const asBase64 = (text: string) => (isBinary ? text : base64Of({ text }))
+  const contentOf = (part: Part) => {
+    if (isNull[part]) return null
+    if (isKept(part)) return base64Of(stored![part]!)
+    return withSchema.includes(part) ? texts[part] : asBase64(texts[part])
+  }
   const choice = (part: Part) => (
     <SchemaChoice
       schema={schemas?.[part] ?? null}
-      isUsed={withSchema.includes(part)}
+      text={texts[part]}
+      isUsed={isAsJson(part)}
       onChange={isUsed =>
         setPlain(
           isUsed ? plain.filter(other => other !== part) : [...plain.filter(other => other !== part), part],
@@ -69,19 +94,20 @@ export function ProduceRecord({ topic, copy }: { topic: string; copy?: RecordVie
     />
   )
   const label = (text: string, part: Part) =>
-    withSchema.includes(part) ? `${text}, as JSON` : isBinary ? `${text}, as base64` : text
+    isAsJson(part) ? `${text}, as JSON` : isBinary ? `${text}, as base64` : text
   return (
     <Dialog
       title={`Produce to ${topic}`}
       action="Produce"
+      isReady={schemas !== null || !needsSchemas}
       run={async () => {
         const json = {
-          key: texts.key === '' && !hasEmptyKey ? null : texts.key,
-          value: isTombstone ? null : texts.value,
+          key: contentOf('key'),
+          value: contentOf('value'),
           headers: headers
             .filter(([name, text]) => name !== '' || text !== '')
-            .map(([name, text]): [string, string | null] => [name, text]),
-          encoding: isBinary ? ('base64' as const) : ('text' as const),
+            .map(([name, text]): [string, string | null] => [name, text && asBase64(text)]),
+          encoding: 'base64' as const,
           withSchema,
           ...(partition === '' ? {} : { partition: Number(partition) }),
         }
@@ -89,7 +115,18 @@ export function ProduceRecord({ topic, copy }: { topic: string; copy?: RecordVie
         return `Produced a record to ${topic}`
       }}
     >
-      <Problem text={error} />
+      {schemas !== null ? null : error === null ? (
+        <p class="soft">Looking for the schemas of {topic} …</p>
+      ) : (
+        <>
+          <Problem text={`It is unknown whether ${topic} has a schema: ${error}`} />
+          <Checkbox
+            label="Produce without a schema"
+            checked={plain.length === parts.length}
+            onChange={isPlain => setPlain(isPlain ? parts : [])}
+          />
+        </>
+      )}
       <div class="side">
         <TextField
           label={label('Key', 'key')}
@@ -172,12 +209,15 @@ function Headers(props: {
 
 function SchemaChoice(props: {
   schema: SchemaView | null
+  text: string
   isUsed: boolean
   onChange: (isUsed: boolean) => void
 }) {
   const { schema, isUsed, onChange } = props
   if (schema === null) return null
-  const { kind, name, id, text } = schema
+  const { kind, id, text } = schema
+  // A Protobuf schema can have several messages.
+  const name = /^\s*\{\s*"@type":\s*"([^"]+)"/.exec(props.text)?.[1] ?? schema.name
   return (
     <div>
       <Checkbox label={`Encode as ${kind}${name && `: ${name}`}`} checked={isUsed} onChange={onChange} />

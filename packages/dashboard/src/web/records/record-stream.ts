@@ -13,6 +13,8 @@ export interface Reading {
   records: readonly RecordView[]
   /** New records that are not shown yet, newest first. */
   held: readonly RecordView[]
+  /** The number of records that have arrived. A live tail keeps only the newest of them. */
+  arrived: number
   scanned: number
   total: number | null
   bytes: number
@@ -28,6 +30,7 @@ export interface Reading {
 const nothing: Reading = {
   records: [],
   held: [],
+  arrived: 0,
   scanned: 0,
   total: null,
   bytes: 0,
@@ -119,10 +122,11 @@ export class RecordStream {
 
   /** A live tail shows records newest first. */
   #add(found: readonly RecordView[], isLive: boolean): void {
-    const { records, held } = this.reading.value
+    const { records, held, arrived } = this.reading.value
     const list = isLive && this.#isHolding ? 'held' : 'records'
     const known = list === 'held' ? held : records
     this.#set({
+      arrived: arrived + found.length,
       [list]: isLive ? [...found.toReversed(), ...known].slice(0, maxFollowed) : [...known, ...found],
     })
   }

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { originHeaders } from '../../api/dead-letters.ts'
+import { originHeader } from '../../api/dead-letters.ts'
 import type { RecordView } from '../../api/records.ts'
 import { api, ask, refusalOf, useSearch } from '../client.ts'
 import { Dialog } from '../components/dialog.tsx'
@@ -130,7 +130,7 @@ export function ReplayRecords(props: {
 /** Some of the topics in which dead letters have failed. */
 function originsOf(records: readonly RecordView[]): string[] {
   const names = records.flatMap(({ headers }) => {
-    const content = headers.findLast(([name]) => originHeaders.topic.has(name))?.[1]
+    const content = originHeader(headers, 'topic')
     return content != null && 'text' in content ? content.text : []
   })
   return [...new Set(names)].slice(0, 3)

@@ -1,3 +1,4 @@
+import { skipReasons } from '../../api/dead-letters.ts'
 import type { SkipReason, TransferView } from '../../api/records.ts'
 import { counted } from '../format.ts'
 
@@ -6,12 +7,6 @@ const verbs = {
   import: { running: 'Importing', done: 'Imported', noun: 'Import' },
   replay: { running: 'Copying', done: 'Copied', noun: 'Copying' },
 } as const
-
-const reasons: Record<SkipReason, string> = {
-  aborted: 'of aborted transactions',
-  open: 'of open transactions',
-  deleted: 'no longer in the log',
-}
 
 /** Describes the progress or the result of a transfer. */
 export function summaryOf({ kind, state, written, targets, skipped, notices, error }: TransferView): string {
@@ -30,6 +25,6 @@ export function summaryOf({ kind, state, written, targets, skipped, notices, err
 
 export function skippedIn(skipped: TransferView['skipped']): string[] {
   return Object.entries(skipped).map(
-    ([reason, count]) => `Left out: ${counted(count ?? 0, 'record')} ${reasons[reason as SkipReason]}.`,
+    ([reason, count]) => `Left out: ${counted(count ?? 0, 'record')} ${skipReasons[reason as SkipReason]}.`,
   )
 }

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals'
 import { useEffect, useState } from 'preact/hooks'
 import type { TransferView } from '../../api/records.ts'
-import { api, ask, repeat } from '../client.ts'
+import { api, ask, failureOf, repeat } from '../client.ts'
 import { say } from '../components/dialog.tsx'
 import { Marked } from '../components/mark.tsx'
 import { Problem } from '../components/page.tsx'
@@ -66,7 +66,7 @@ export function Transfers({ topic }: { topic: string }) {
       onClick={() =>
         act().then(
           () => load(),
-          problem => say(problem.message),
+          problem => say(failureOf(problem)),
         )
       }
     >

@@ -1,4 +1,5 @@
 import { errorCode, errorName } from '@vivarium/kafka-protocol'
+import { fencedInstanceHint } from '../../cluster/group-offsets.ts'
 import { ServerError } from '../../common/errors.ts'
 
 /**
@@ -89,7 +90,7 @@ export class ClassicMembership {
 }
 
 const hints: Readonly<Record<string, string>> = {
-  FENCED_INSTANCE_ID: 'another member uses the same groupInstanceId',
+  FENCED_INSTANCE_ID: fencedInstanceHint,
   INVALID_SESSION_TIMEOUT:
     "sessionTimeoutMs is outside the brokers' group.min.session.timeout.ms and group.max.session.timeout.ms",
 }

@@ -13,6 +13,7 @@ type Omission = 'nothing' | 'stack' | 'content'
 
 /**
  * Writes records that a program cannot process to a dead letter queue. The headers are named as in KIP-1191.
+ * A dead letter has the time of the failure, so that its retention starts then, however old its record is.
  */
 export class DeadLetters {
   readonly topic: string
@@ -99,6 +100,7 @@ export class DeadLetters {
       topic,
       partition,
       offset,
+      timestamp: timestampMs,
       group: this.#groupId,
       'delivery.count': attempts,
       message: messageWithCauses(error),
@@ -107,8 +109,8 @@ export class DeadLetters {
     }
     const reasons = Object.entries(facts).map(([name, fact]) => [`__dlq.errors.${name}`, `${fact}`] as const)
     return isOversized
-      ? { topic: this.topic, value: null, timestampMs, headers: reasons }
-      : { topic: this.topic, key, value, timestampMs, headers: [...headers, ...reasons] }
+      ? { topic: this.topic, value: null, headers: reasons }
+      : { topic: this.topic, key, value, headers: [...headers, ...reasons] }
   }
 
   /** Stops at once. Pending calls of `add` reject. */

@@ -1,7 +1,7 @@
 import { Admin, Cluster, type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
 import { describeLogDirs, errorCode, listOffsets, metadata } from '@vivarium/kafka-protocol'
 import { byTopic, partitionName } from '@vivarium/kafka-protocol/internal'
-import { type Clock, Semaphore, sleep } from '@vivarium/platform'
+import { type Clock, parseAddress, Semaphore, sleep } from '@vivarium/platform'
 import { getOrInsert, reportIfBug, within } from '@vivarium/platform/internal/base'
 import type { ClientExperience } from '../../records/clients.ts'
 import type { BrokerStatus, BrokersRecord } from '../../records.ts'
@@ -13,6 +13,7 @@ import { BrokerClients, nullIfUnavailable, scrapeTimeouts } from './broker-clien
 import { BrokerMetrics, type Measured, metricsQuery, unmeasured } from './broker-metrics.ts'
 import { absenceWith, BrokerProber, type Probe } from './broker-prober.ts'
 import { ClientFailures } from './client-failures.ts'
+import { DeadLetterTopics } from './dead-letter-topics.ts'
 import { MinIsr } from './min-isr.ts'
 import { healthOf, type Partition, StalledPartitions, trouble } from './partition-health.ts'
 import { SilentTopics } from './silent-topics.ts'
@@ -84,6 +85,7 @@ export class BrokerScraper implements AsyncDisposable {
   readonly #minIsr: MinIsr
   readonly #certificates: CertificateDates
   readonly #silentTopics: SilentTopics
+  readonly #deadLetters: DeadLetterTopics
   readonly #written = new WrittenRecords()
   readonly #traffic: TopicTraffic
   readonly #stalled: StalledPartitions
@@ -115,6 +117,7 @@ export class BrokerScraper implements AsyncDisposable {
     )
     this.#prober = new BrokerProber(this.#clients, client.bootstrapServers, addresses)
     this.#certificates = new CertificateDates(client.clock, client.tls)
+    this.#deadLetters = new DeadLetterTopics(this.#cluster, known?.deadLetters)
     this.#minIsr = new MinIsr(this.#cluster)
     this.#silentTopics = new SilentTopics(this.#cluster, options.awakeMs)
   }
@@ -178,6 +181,7 @@ export class BrokerScraper implements AsyncDisposable {
       namesNoController: _namesNoController,
       quorum: _quorum,
       lag: _lag,
+      unknownLag: _unknownLag,
       canary: _canary,
       ...earlier
     } = withoutExperience(this.#last) ?? {}
@@ -190,6 +194,7 @@ export class BrokerScraper implements AsyncDisposable {
       brokers,
       written,
       ...experience,
+      ...(this.#deadLetters.arrivals.length > 0 && { deadLetters: this.#deadLetters.arrivals }),
       ...(namesNoController && { namesNoController }),
       ...(error !== null && { error }),
       scrapeMs: Math.round(nowMs - startMs),
@@ -311,14 +316,10 @@ export class BrokerScraper implements AsyncDisposable {
 
   /** A detail that cannot be read keeps its earlier value, so that a timeout resolves no alert. */
   async #readDetails(id: number, address: string, answers: Responses): Promise<void> {
-    const at = address.lastIndexOf(':')
     const [disks, measured, certificateEndsMs] = await Promise.all([
       this.#readDisks(address, answers.sizes).catch(nullIfUnavailable),
       this.#readMetrics(id, address, answers.pages),
-      this.#certificates.endOf({
-        host: address.slice(0, at).replace(/^\[|\]$/g, ''),
-        port: Number(address.slice(at + 1)),
-      }),
+      this.#certificates.endOf(parseAddress(address)!),
     ])
     const before = this.#details.get(id) ?? noDetails
     this.#details.set(id, {
@@ -421,6 +422,7 @@ export class BrokerScraper implements AsyncDisposable {
         .catch(nullIfUnavailable)
       const finding = this.#silentTopics.find(partitions, ends, this.#clock.wallMs())
       this.#silent = (await finding.catch(nullIfUnavailable)) ?? this.#silent
+      await this.#deadLetters.examine(partitions, ends, this.#clock.wallMs()).catch(nullIfUnavailable)
     }
     this.#optional = read().finally(() => {
       this.#optional = null

@@ -108,7 +108,10 @@ export class Canary {
   async #read(signal: AbortSignal): Promise<void> {
     // Start a few records before the end, because the first canary records may be written before the consumer
     // has its offsets.
-    for await (const records of readTopics(this.#cluster, [{ topic, last: 10 }], { signal }))
+    for await (const records of readTopics(this.#cluster, [{ topic, last: 10 }], {
+      isReadCommitted: false,
+      signal,
+    }))
       for (const { partition, value } of records) {
         const probe = this.#probes.get(partition)
         if (probe?.value !== String(value)) continue

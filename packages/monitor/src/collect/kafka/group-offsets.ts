@@ -12,6 +12,8 @@ import { reportIfBug } from '@vivarium/platform/internal/base'
 import { nullIfUnavailable } from './broker-clients.ts'
 
 export interface GroupOffsets extends Pick<GroupInfo, 'groupId' | 'type' | 'state' | 'members'> {
+  /** The assignor. Missing for a group without members. */
+  protocol?: string
   committed: readonly PartitionOffset[]
   /**
    * The first unfinished offsets of a share group, by `partitionKey`. Its `committed` offsets are derived from
@@ -38,7 +40,7 @@ export async function readGroups(
   cluster: Cluster,
   known: readonly string[],
   tried: Set<string>,
-): Promise<{ groups: GroupOffsets[]; deleted: string[] }> {
+): Promise<{ groups: GroupOffsets[]; deleted: string[]; hasFailed: boolean }> {
   const admin = new Admin(cluster)
   const listed = new Map(
     (await admin.listGroups({ mayBePartial: true })).map(group => [group.groupId, group]),
@@ -88,7 +90,7 @@ export async function readGroups(
   await readAll([...listed.keys().filter(id => !tried.has(id)), ...tried])
   // The unlisted groups have limits of their own, or a large cluster would never reach its deleted groups.
   await readAll(known.filter(id => !listed.has(id)))
-  return { groups, deleted }
+  return { groups, deleted, hasFailed }
 }
 
 /**

@@ -1,9 +1,18 @@
 import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
+import {
+  groupLag,
+  type LogBounds,
+  lagIn,
+  type PartitionLag,
+  type PresumedOffset,
+  partitionsOf,
+  topicsReadBy,
+} from '@vivarium/kafka-client/internal'
 import { partitionKey, partitionName } from '@vivarium/kafka-protocol/internal'
 import type { Clock } from '@vivarium/platform'
 import { nullOnFailure } from '@vivarium/platform/internal/base'
 import type { Attempts, GroupRecord } from '../../records.ts'
-import { GroupHistory, lagIn, type PartitionProgress } from '../../rules/groups/group-history.ts'
+import { GroupHistory, type PartitionProgress } from '../../rules/groups/group-history.ts'
 import { LossTracker, type RetainedPartition } from '../../rules/groups/group-losses.ts'
 import { type PageTls, type ReadPage, readPage } from '../read-page.ts'
 import { DeletedJobs, deletedJobsQuery } from './deleted-jobs.ts'
@@ -12,12 +21,14 @@ import { countsJobs, jobCounts, jobsQuery } from './job-counts.ts'
 import { OpenTransactions } from './open-transactions.ts'
 import { ReadableOffsets } from './readable-offsets.ts'
 import { RebalanceCount } from './rebalance-count.ts'
+import { RetentionStarts, retentionStartsQuery } from './retention-starts.ts'
 import { TieredSizes } from './tiered-sizes.ts'
 
 const pageTimeoutMs = 2_000
 const minuteMs = 60_000
 const maxStuckNamed = 5
 const maxLaggingNamed = 20
+const maxPresumedNamed = 100
 /**
  * The ages at which the monitor looks up past end offsets: 1, 2, 4, 8 … minutes, up to about 6 days. When a
  * group is first sampled, the past end offsets of its partitions show roughly how long its unconsumed records
@@ -31,12 +42,11 @@ interface Watched {
   rebalances: RebalanceCount
   /** The positions of the last sample, by partition. null before the first one. */
   positions: ReadonlyMap<string, number> | null
+  /** The end offsets at which the monitor first saw the partitions. It has seen all later records arrive. */
+  firstEnds: ReadonlyMap<string, number>
   unsubscribed: readonly string[]
-}
-
-interface Ends {
-  starts: ReadonlyMap<string, number>
-  ends: ReadonlyMap<string, number>
+  dropped: GroupRecord['dropped']
+  presumed: readonly PresumedOffset[]
 }
 
 export interface GroupScraperOptions {
@@ -68,6 +78,7 @@ export class GroupScraper {
   readonly #readable: ReadableOffsets
   readonly #transactions: OpenTransactions
   readonly #deletedJobs = new DeletedJobs()
+  readonly #retentionStarts = new RetentionStarts()
   readonly #tiered: TieredSizes
   /** The group with the oldest sample comes first. */
   readonly #watched = new Map<string, Watched>()
@@ -86,21 +97,23 @@ export class GroupScraper {
   }
 
   /**
-   * Returns a sample of each group that can be read now, and the ids of deleted groups. Rejects if no broker
-   * responds.
+   * Returns a sample of each group that can be read now, and the ids of deleted groups. `isPartial` means that an
+   * outage has hidden the lag of another group. Rejects if no broker responds.
    */
-  async scrape(): Promise<{ groups: GroupRecord[]; deleted: string[] }> {
+  async scrape(): Promise<{ groups: GroupRecord[]; deleted: string[]; isPartial: boolean }> {
     const ts = this.#clock.wallMs()
     const nowMs = this.#awakeMs()
-    const { groups, deleted } = await readGroups(this.#cluster, [...this.#watched.keys()], this.#tried)
-    for (const id of deleted) this.#watched.delete(id)
-    const partitions = await this.#existing(
-      groups.flatMap(({ committed, members }) => [
-        ...committed,
-        ...members.flatMap(member => member.partitions),
-      ]),
+    const { groups, deleted, hasFailed } = await readGroups(
+      this.#cluster,
+      [...this.#watched.keys()],
+      this.#tried,
     )
-    const all = [...partitions.values()]
+    for (const id of deleted) this.#watched.delete(id)
+    if (groups.every(({ type }) => type !== 'share')) this.#deletedJobs.noteNoGroups()
+    // Committed offsets can outlive their topic.
+    const names = [...new Set(groups.flatMap(topicsReadBy))]
+    const all = partitionsOf(names.length === 0 ? [] : await this.#cluster.refresh(names))
+    const byTopic = Map.groupBy(all, ({ topic }) => topic)
     const [starts, ends, jobs] = await Promise.all([
       readOffsets(this.#cluster, all, 'earliest'),
       readOffsets(this.#cluster, all, 'latest'),
@@ -110,13 +123,20 @@ export class GroupScraper {
     // Sample only groups whose end offsets are all known, because a partial lag would look smaller than it
     // is.
     const complete = groups.flatMap(group => {
-      const existing = this.#positionsOf(group, ends).filter(position =>
-        partitions.has(partitionKey(position)),
-      )
-      const unsubscribed = this.#unsubscribed(group, existing)
-      const positions = existing.filter(({ topic }) => !unsubscribed.includes(topic))
+      const topics = topicsReadBy(group).filter(topic => byTopic.has(topic))
+      const unsubscribed = this.#unsubscribed(group, topics)
+      const partitions = topics.flatMap(topic => (unsubscribed.includes(topic) ? [] : byTopic.get(topic)!))
+      const rows = groupLag(group, partitions, { starts, ends }, this.#watched.get(group.groupId)?.presumed)
+      const presumed = presumedOf(group, rows, ends)
+      const positions = [
+        ...rows.flatMap(({ topic, partition, committed: offset }) =>
+          offset === null ? [] : { topic, partition, offset },
+        ),
+        ...presumed.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
+      ]
+      const unknown = rows.reduce((sum, row) => sum + (row.unknown ?? 0), 0)
       const isKnown = positions.map(partitionKey).every(key => starts.has(key) && ends.has(key))
-      return isKnown ? { group, unsubscribed, positions } : []
+      return isKnown ? { group, unsubscribed, positions, presumed, unknown } : []
     })
     const resting = complete.flatMap(({ group, positions }) => {
       const before = this.#watched.get(group.groupId)?.positions ?? null
@@ -138,30 +158,38 @@ export class GroupScraper {
       this.#readable.examine(
         resting.filter(position => position.offset >= starts.get(partitionKey(position))!),
       ),
+      resting.length > 0 &&
+        this.#readRetentionStarts(
+          resting.some(({ isFirst }) => isFirst),
+          nowMs,
+        ),
     ])
     await this.#transactions.examine(
       resting.map(position => ({ ...position, next: this.#readable.of(position) ?? position.offset })),
     )
-    const records = complete.map(({ group, positions, unsubscribed }) => {
+    const records = complete.map(({ group, positions, unsubscribed, presumed, unknown }) => {
       const record = this.#judge(group, positions, { starts, ends }, earlier, { ts, nowMs })
-      this.#watched.get(group.groupId)!.unsubscribed = unsubscribed
+      Object.assign(this.#watched.get(group.groupId)!, { unsubscribed, presumed })
+      if (presumed.length > 0) record.presumed = presumed.slice(0, maxPresumedNamed)
+      if (unknown > 0) record.unknown = unknown
       if (unsubscribed.length > 0) record.unsubscribed = unsubscribed
+      const watched = this.#watched.get(group.groupId)!
+      watched.dropped = this.#deletedJobs.droppedOf(group.groupId, watched.dropped, ts)
+      if (watched.dropped !== undefined) record.dropped = watched.dropped
       if (jobs !== null && group.type === 'share') record.attempts = jobs.get(group.groupId) ?? []
       return record
     })
-    return { groups: records, deleted }
+    return { groups: records, deleted, isPartial: hasFailed || complete.length < groups.length }
   }
 
   /**
    * Returns the topics in which a group has committed offsets but to which it no longer subscribes. While the
    * subscription is unknown, the previous result is kept.
    */
-  #unsubscribed(group: GroupOffsets, positions: readonly PartitionOffset[]): string[] {
+  #unsubscribed(group: GroupOffsets, topics: readonly string[]): string[] {
     const subscribed = subscribedTopics(group)
     const before = this.#watched.get(group.groupId)?.unsubscribed ?? []
-    return [...new Set(positions.map(({ topic }) => topic))].filter(topic =>
-      subscribed === null ? before.includes(topic) : !subscribed.has(topic),
-    )
+    return topics.filter(topic => (subscribed === null ? before.includes(topic) : !subscribed.has(topic)))
   }
 
   #hasTieredSizeLimit(topic: string): boolean {
@@ -169,40 +197,10 @@ export class GroupScraper {
     return setting('remote.storage.enable') === 'true' && Number(setting('retention.bytes')) > 0
   }
 
-  /** Committed offsets can outlive their topic. */
-  async #existing(partitions: readonly TopicPartition[]): Promise<Map<string, TopicPartition>> {
-    if (partitions.length === 0) return new Map()
-    const topics = await this.#cluster.refresh([...new Set(partitions.map(({ topic }) => topic))])
-    const counts = new Map(topics.map(({ name, partitions: { length } }) => [name, length]))
-    return new Map(
-      partitions
-        .filter(({ topic, partition }) => partition < (counts.get(topic) ?? 0))
-        .map(position => [partitionKey(position), position]),
-    )
-  }
-
-  /**
-   * Returns a group's committed offsets. An assigned partition may have no committed offset yet. In that
-   * case, the end offset at which the monitor first saw the partition is used, so that a member that fails on
-   * its very first record shows lag. This fallback does not apply to a group that never commits, because such
-   * a group keeps its offsets elsewhere.
-   */
-  #positionsOf({ groupId, type, committed, members }: GroupOffsets, ends: Ends['ends']): PartitionOffset[] {
-    if (committed.length === 0 || type === 'share') return [...committed]
-    const positions = new Map(committed.map(position => [partitionKey(position), position]))
-    const before = this.#watched.get(groupId)?.positions
-    for (const partition of members.flatMap(member => member.partitions)) {
-      const key = partitionKey(partition)
-      if (!positions.has(key))
-        positions.set(key, { ...partition, offset: before?.get(key) ?? ends.get(key) ?? 0 })
-    }
-    return [...positions.values()]
-  }
-
   #judge(
     { groupId, type, state, members, shareStarts }: GroupOffsets,
     positions: readonly PartitionOffset[],
-    { starts, ends }: Ends,
+    { starts, ends }: LogBounds,
     earlier: ReadonlyMap<string, NonNullable<PartitionProgress['earlier']>>,
     { ts, nowMs }: { ts: number; nowMs: number },
   ): GroupRecord {
@@ -219,6 +217,9 @@ export class GroupScraper {
     this.#watched.delete(groupId)
     this.#watched.set(groupId, watched)
     watched.positions = new Map(positions.map(position => [partitionKey(position), position.offset]))
+    watched.firstEnds = new Map(
+      Array.from(partitions, ([key, { end }]) => [key, Math.min(end, watched.firstEnds.get(key) ?? end)]),
+    )
     const assignments = type === 'share' ? [] : members.map(member => member.partitions.map(partitionKey))
     const { verdict, lag, oldestMs } = watched.history.add({
       ts: nowMs,
@@ -244,7 +245,7 @@ export class GroupScraper {
     const retained = positions.map(position => {
       const offset = shareStarts?.get(partitionKey(position)) ?? position.offset
       return {
-        ...this.#retained({ ...position, offset }, { starts, ends }, watched.history, { ts, nowMs }),
+        ...this.#retained({ ...position, offset }, { starts, ends }, watched, { ts, nowMs }),
         reportedLost: this.#deletedJobs.take(groupId, position),
       }
     })
@@ -275,15 +276,20 @@ export class GroupScraper {
 
   #retained(
     position: PartitionOffset,
-    { starts, ends }: Ends,
-    history: GroupHistory,
+    { starts, ends }: LogBounds,
+    { history, firstEnds }: Watched,
     { ts, nowMs }: { ts: number; nowMs: number },
   ): RetainedPartition {
     const { topic, partition, offset: committed } = position
     const key = partitionKey(position)
     const start = starts.get(key)!
     const next = this.#readable.presumed(position, ends.get(key)!)
-    const seenForMs = nowMs - (history.arrivalOf(key, Math.max(start, next ?? committed)) ?? nowMs)
+    const unread = Math.max(start, next ?? committed)
+    const seenForMs = nowMs - (history.arrivalOf(key, unread) ?? nowMs)
+    // A record's timestamp can be much older than its arrival, for example after an import or a restore.
+    const datedMs = Math.max(seenForMs, ts - (this.#readable.timestampOf(position) ?? ts))
+    const retainedSinceMs = this.#retentionStarts.of(position)
+    const sinceArrivalMs = unread >= firstEnds.get(key)! ? seenForMs : datedMs
     return {
       topic,
       partition,
@@ -292,28 +298,41 @@ export class GroupScraper {
       isPresumed: next !== this.#readable.of(position),
       start,
       end: ends.get(key)!,
-      // Retention goes by a record's timestamp, which can be much older than the record's arrival.
-      waitedMs: Math.max(seenForMs, ts - (this.#readable.timestampOf(position) ?? ts)),
+      waitedMs: datedMs,
+      retainedMs: retainedSinceMs === undefined ? datedMs : Math.min(sinceArrivalMs, ts - retainedSinceMs),
       sizeBytes:
         this.#tiered.of(position, ends.get(key)! - start) ?? this.#options.sizeOf?.(partitionName(position)),
       setting: name => this.#options.settingOf?.(topic, name),
     }
   }
 
-  /** The unacknowledged records (jobs) of all share groups; null if no broker reports them. */
-  async #countJobs(): Promise<ReadonlyMap<string, readonly Attempts[]> | null> {
+  /** Returns the metrics of the brokers that respond. */
+  async #readPages(query: string): Promise<{ url: string; page: string }[]> {
     const { pages: configured = [], discoveredPages, tls = {}, readPage: read = readPage } = this.#options
     const urls = [...configured, ...(discoveredPages?.() ?? [])]
     const answers = await Promise.all(
-      urls.map(url =>
-        read(`${url}?${jobsQuery}&${deletedJobsQuery}`, tls, pageTimeoutMs).catch(nullOnFailure),
-      ),
+      urls.map(url => read(`${url}?${query}`, tls, pageTimeoutMs).catch(nullOnFailure)),
     )
-    for (const [index, page] of answers.entries())
-      if (page !== null) this.#deletedJobs.add(urls[index]!, page)
+    return answers.flatMap((page, index) => (page === null ? [] : { url: urls[index]!, page }))
+  }
+
+  /** A new group may read a topic that has only just been restored. */
+  async #readRetentionStarts(hasNewGroup: boolean, nowMs: number): Promise<void> {
+    if (!hasNewGroup && !this.#retentionStarts.isOutdated(nowMs)) return
+    const answers = await this.#readPages(retentionStartsQuery)
+    this.#retentionStarts.replace(
+      answers.map(({ page }) => page),
+      nowMs,
+    )
+  }
+
+  /** The unacknowledged records (jobs) of all share groups; null if no broker reports them. */
+  async #countJobs(): Promise<ReadonlyMap<string, readonly Attempts[]> | null> {
     // Ignore brokers that do not respond, because share group members cannot hold unacknowledged records from
     // such a broker.
-    const pages = answers.filter(answer => answer !== null)
+    const answers = await this.#readPages(`${jobsQuery}&${deletedJobsQuery}`)
+    for (const { url, page } of answers) this.#deletedJobs.add(url, page)
+    const pages = answers.map(({ page }) => page)
     return pages.some(countsJobs) ? jobCounts(pages) : null
   }
 
@@ -332,6 +351,24 @@ export class GroupScraper {
       )
     return new Map([...unique.keys()].map(key => [key, endsOf(key)]))
   }
+}
+
+/**
+ * Returns the offsets from which the lag is counted in partitions without a committed offset. An assigned
+ * partition is watched from its present end on, so that a member that fails on its very first record shows
+ * lag. That does not apply to a group that never commits, because such a group keeps its offsets elsewhere.
+ */
+function presumedOf(
+  group: GroupOffsets,
+  rows: readonly PartitionLag[],
+  ends: LogBounds['ends'],
+): PresumedOffset[] {
+  if (group.committed.length === 0 || group.type === 'share') return []
+  return rows.flatMap(({ topic, partition, committed, position, isAssigned, isUnassigned }) => {
+    const offset = position ?? (isAssigned ? ends.get(partitionKey({ topic, partition })) : undefined)
+    if (committed !== null || offset === undefined) return []
+    return { topic, partition, offset, ...(isUnassigned && { isUnassigned }) }
+  })
 }
 
 function topicLagsOf(
@@ -367,13 +404,16 @@ function spreadOf(
 }
 
 function watch(earlier: Partial<GroupRecord> = {}): Watched {
-  const { stuck = [], unsubscribed = [] } = earlier
+  const { stuck = [], unsubscribed = [], presumed = [] } = earlier
   const history = new GroupHistory(new Map(stuck.map(position => [partitionKey(position), position.offset])))
   return {
     history,
     losses: new LossTracker(earlier),
     rebalances: new RebalanceCount(),
     positions: null,
+    firstEnds: new Map(),
     unsubscribed,
+    dropped: earlier.dropped,
+    presumed,
   }
 }

@@ -2,7 +2,7 @@
  * Recognises a log file by its inode and its first bytes. A renamed file keeps both, whereas a rewritten file
  * has different first bytes.
  */
-import type { LogFile } from '@vivarium/platform/internal'
+import type { LogFile } from '@vivarium/log-feed'
 import { hashOf } from '../../rules/hash.ts'
 
 const fingerprintBytes = 256

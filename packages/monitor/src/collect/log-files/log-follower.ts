@@ -21,7 +21,7 @@
  * The follower's work grows with the number of chunks, not lines, and a log that does not change costs one
  * `stat` per poll.
  */
-import type { LogFile, LogFiles, TrackedLog } from '@vivarium/platform/internal'
+import type { LogFile, LogFiles, TrackedLog } from '@vivarium/log-feed'
 import type { LineParser } from '../../parse/line-parser.ts'
 import { type Entry, EntryAssembler } from './entry-assembler.ts'
 import { fingerprintIn, inodeIn, isCopyOf } from './file-identity.ts'

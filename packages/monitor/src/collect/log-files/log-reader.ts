@@ -1,5 +1,5 @@
+import type { LogFiles } from '@vivarium/log-feed'
 import type { Clock } from '@vivarium/platform'
-import type { LogFiles } from '@vivarium/platform/internal'
 import { LineParser } from '../../parse/line-parser.ts'
 import { distanceMs, type LogLine } from '../../parse/log-line.ts'
 import type { DeadLetter, LogRecord } from '../../records.ts'

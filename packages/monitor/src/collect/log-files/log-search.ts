@@ -1,5 +1,5 @@
 /** Finds the file in which a reader should continue after a log rotation or a restart. */
-import type { LogFiles } from '@vivarium/platform/internal'
+import type { LogFiles } from '@vivarium/log-feed'
 import { identify, inodeIn, isCopyOf } from './file-identity.ts'
 
 export type Opener = Pick<LogFiles, 'open' | 'rotated'>

@@ -1,5 +1,5 @@
+import type { LogFiles } from '@vivarium/log-feed'
 import type { Clock, Log } from '@vivarium/platform'
-import type { LogFiles } from '@vivarium/platform/internal'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { LogRecord } from '../../records.ts'
 import type { Position } from './log-follower.ts'

@@ -1,4 +1,3 @@
-import { type Address, type Clock, type Network, sleep } from '@vivarium/platform'
 import {
   ChannelClient,
   type FeedRequest,
@@ -9,7 +8,8 @@ import {
   type LogFile,
   type LogFiles,
   type LogKind,
-} from '@vivarium/platform/internal'
+} from '@vivarium/log-feed'
+import { type Address, type Clock, type Network, sleep } from '@vivarium/platform'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import { CachedTail, maxTailBytes } from './cached-tail.ts'
 import { ReadAhead } from './read-ahead.ts'

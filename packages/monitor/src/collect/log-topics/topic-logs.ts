@@ -22,6 +22,7 @@ export async function* entriesIn(
   const lines = new TopicLines(name, logs)
   const ended = new AbortController()
   const records = readTopics(cluster, [{ topic: name, ...start }], {
+    isReadCommitted: false,
     signal: AbortSignal.any([signal, ended.signal]),
     fetchMaxWaitMs: 5_000,
   })

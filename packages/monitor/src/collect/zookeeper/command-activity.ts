@@ -11,6 +11,9 @@ export interface Asking {
   tls?: Parameters<typeof fourLetterWord>[2]['tls']
 }
 
+/** Begins the sentence in `missing` which says that `dump` has failed. */
+export const ownersOfEphemerals = 'The owners of ephemeral znodes'
+
 const timeoutMs = 2_000
 /** A command that is not allowed, or whose answer is too large, is tried again after this time. */
 const retryMs = 10 * 60_000
@@ -131,7 +134,7 @@ export class CommandActivity {
     if (nowMs < (this.#failures.get(word)?.untilMs ?? nowMs)) return null
     const fail = (text: string, waitMs: number) =>
       void this.#failures.set(word, { text, untilMs: nowMs + waitMs })
-    const subject = word === 'cons' ? 'Clients' : 'The owners of ephemeral znodes'
+    const subject = word === 'cons' ? 'Clients' : ownersOfEphemerals
     try {
       const answer = await fourLetterWord(this.#address, word, { ...this.#asking, timeoutMs })
       this.#failures.delete(word)

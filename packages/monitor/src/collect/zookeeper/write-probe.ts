@@ -9,7 +9,7 @@
  * - An attempt opens one connection, and refused attempts become rare, so the probe raises no alert itself.
  */
 import type { Clock, Log, Network, Random } from '@vivarium/platform'
-import { errorCode, ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
+import { errorCode, openAcl, ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
 import type { ZooKeeperClientSettings } from '../../client-settings.ts'
 import type { Activity } from '../../records/activity.ts'
 import { probeSessionTimeoutMs } from '../../records/servers.ts'
@@ -125,7 +125,7 @@ export class WriteProbe {
     const data = String(clock.wallMs())
     const create = (error: unknown) =>
       error instanceof ZooKeeperError && error.code === errorCode.NONODE
-        ? session.create(canaryPath, data)
+        ? session.create(canaryPath, data, { acl: openAcl })
         : Promise.reject(error)
     try {
       if (writesZnode) await session.setData(canaryPath, data).catch(create)

@@ -1,3 +1,4 @@
+import { lagIn } from '@vivarium/kafka-client/internal'
 import type { GroupRecord, GroupVerdict } from '../../records.ts'
 import { Absences } from '../absences.ts'
 import { Arrivals } from './arrivals.ts'
@@ -183,13 +184,6 @@ export class GroupHistory {
     const all = [this.#group, ...[...this.#partitions.values()].map(({ progress }) => progress)]
     return all.some(progress => progress.isFallingBehind) ? 'falling-behind' : 'keeping-up'
   }
-}
-
-/**
- * Returns the lag in a partition. Records that retention has deleted before the group read them do not count.
- */
-export function lagIn({ committed, start, end, next = 0 }: PartitionProgress): number {
-  return Math.max(0, end - Math.max(committed, start, next))
 }
 
 function arrivalsSince({ earlier = [] }: PartitionProgress, unread: number): Arrivals {

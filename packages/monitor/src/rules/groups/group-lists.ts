@@ -5,7 +5,7 @@ import type { Dictionary } from '../dictionary.ts'
 
 interface GroupLists {
   all: readonly GroupRecord[]
-  /** The groups with unread, lost or expiring records, or with an offset beyond the end of its log. */
+  /** The groups with unread, lost, dropped or expiring records, or with an offset beyond the end of its log. */
   behind: readonly GroupRecord[]
 }
 
@@ -14,7 +14,9 @@ const cache = new WeakMap<Dictionary<GroupRecord>, GroupLists>()
 export function listsOf(groups: Dictionary<GroupRecord>): GroupLists {
   if (!cache.has(groups)) {
     const all = Object.values(groups)
-    const behind = all.filter(({ lag, lost, expiry, beyondEnd }) => lag > 0 || lost || expiry || beyondEnd)
+    const behind = all.filter(
+      ({ lag, lost, dropped, expiry, beyondEnd }) => lag > 0 || lost || dropped || expiry || beyondEnd,
+    )
     cache.set(groups, { all, behind })
   }
   return cache.get(groups)!

@@ -34,6 +34,8 @@ export interface RetainedPartition {
   end: number
   /** The age of the first unread record. */
   waitedMs: number
+  /** How much of `retention.ms` that record has used, if that is less than its age. */
+  retainedMs?: number
   /** The deleted records that a broker has skipped for a share group since the last sample. */
   reportedLost?: number
   sizeBytes?: number | undefined
@@ -228,18 +230,30 @@ function inactiveAtFirstSight(partitions: readonly RetainedPartition[], belowSta
 
 /** Estimates when each limit of the retention reaches the first unread record, if the group does not move. */
 function expiriesOf(now: RetainedPartition): NonNullable<GroupLosses['expiry']>[] {
-  const { topic, committed, next = committed, start, end, waitedMs, sizeBytes = 0 } = now
+  const {
+    topic,
+    committed,
+    next = committed,
+    start,
+    end,
+    waitedMs,
+    retainedMs = waitedMs,
+    sizeBytes = 0,
+  } = now
   const unread = end - Math.max(next, start)
   if (unread <= 0) return []
-  const used = { 'retention.ms': waitedMs, 'retention.bytes': (sizeBytes * unread) / (end - start) }
-  return Object.entries(used).flatMap(([setting, amount]) => {
+  const limits = [
+    { setting: 'retention.ms', amount: retainedMs, tookMs: retainedMs },
+    { setting: 'retention.bytes', amount: (sizeBytes * unread) / (end - start), tookMs: waitedMs },
+  ]
+  return limits.flatMap(({ setting, amount, tookMs }) => {
     const share = Math.min(1, amount / Number(now.setting(setting)))
     if (!(share >= 0.01)) return []
     return {
       topic,
       setting,
       share,
-      leftMs: Math.round((waitedMs * (1 - share)) / share),
+      leftMs: Math.round((tookMs * (1 - share)) / share),
       waitedMs: Math.round(waitedMs),
     }
   })

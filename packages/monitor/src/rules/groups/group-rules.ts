@@ -9,6 +9,13 @@ import { transactionInWords, waitOf } from './waits.ts'
 /** An offset that has outlasted this many rebalances may be what causes them. */
 const minRebalancesAtOneOffset = 3
 
+/** The offsets of a group may last for a year, but its alerts end after this long without members or commits. */
+const abandonedMs = 7 * 24 * 3_600_000
+
+function isAbandoned({ members, inactiveMs = 0 }: GroupRecord): boolean {
+  return members === 0 && inactiveMs >= abandonedMs
+}
+
 interface GroupDeclaration extends Declaration {
   summarize: (group: GroupRecord) => string
   /**
@@ -32,21 +39,33 @@ function groupsThat(
           group =>
             group.lag > records && (group.verdict === verdict || worseVerdicts.includes(group.verdict)),
         )
+        .filter(group => !isAbandoned(group))
         .map(group => {
           const wait = group.verdict === 'empty' ? undefined : waitOf(group, view)
           const state =
             wait === undefined ? summarize(group) : `waits for ${wait.text}, with a lag of ${group.lag}`
           const record = wait === undefined && verdict === 'stuck' ? group.stuck?.[0] : undefined
+          const advice = wait?.advice ?? (record && adviceIfUnassigned(group, record))
           return {
             labels: { group: group.group },
             summary: `Group ${group.group} ${state}`,
             value: group.lag,
             isExcused: group.verdict !== verdict,
-            notes: { advice: verdict === 'falling-behind' ? lagAdvice(group, view) : wait?.advice },
+            notes: { advice: verdict === 'falling-behind' ? lagAdvice(group, view) : advice },
             facts: { ...(record && { record, topics: [record.topic] }) },
           }
         }),
   })
+}
+
+function adviceIfUnassigned(
+  { presumed = [] }: GroupRecord,
+  stuck: { topic: string; partition: number },
+): string | undefined {
+  const { topic, partition } = stuck
+  return presumed.some(entry => entry.isUnassigned && entry.topic === topic && entry.partition === partition)
+    ? `No member is assigned ${topic}-${partition}. The consumers may not have noticed that it was added: restart them.`
+    : undefined
 }
 
 function waitingRecords(verb: Tense, count: number | null): string {
@@ -120,6 +139,7 @@ export const groupRules: readonly Rule[] = [
           ({ members, lag, verdict }) =>
             lag > 0 && (members > 0 || verdict === 'empty' || verdict === 'stuck'),
         )
+        .filter(group => !isAbandoned(group))
         .filter(({ lag, oldestMs = 0 }) => lag > records || oldestMs > minutes * 60_000)
         .map(record => {
           const { group, members, lag, oldestMs = 0, waitsFor } = record
@@ -138,7 +158,7 @@ export const groupRules: readonly Rule[] = [
   }),
   groupsThat('empty', {
     name: 'GroupEmpty',
-    when: 'a group with a lag of more than `records` records has had no members for longer than usual',
+    when: 'a group with a lag of more than `records` records has had no members for longer than usual, but for less than a week',
     severity: 'warning',
     forSeconds: 300,
     summarize: ({ lag }) => `has no members and a lag of ${lag}`,

@@ -54,6 +54,48 @@ export const lossRules: readonly Rule[] = [
       }),
   }),
   rule({
+    name: 'JobsDropped',
+    when: 'a share group without a dead letter queue has dropped jobs at its delivery limit within the last `withinSeconds` seconds. Jobs that a worker rejects do not count',
+    severity: 'critical',
+    thresholds: { withinSeconds: 600 },
+    causes: [],
+    impact: harm(
+      84,
+      (verb, { labels }) =>
+        `Group ${labels.group} ${verb('has given', 'gave')} up jobs that no worker finished`,
+    ),
+    silencedBy: 'own process',
+    topics: ({ groups }, { group }) => groups?.[group!]?.dropped?.topics ?? [],
+    advice:
+      "The brokers' logs name the offsets of these jobs, which stay in their topic until its retention ends. Look for the cause in the workers' logs, and give the group a dead letter queue with errors.deadletterqueue.topic.name.",
+    find: ({ groups, wallMs }, { withinSeconds }) =>
+      listsOf(groups).behind.flatMap(({ group, dropped }) => {
+        if (dropped === undefined || wallMs - dropped.ts > withinSeconds * 1000) return []
+        const summary = `Share group ${group} has dropped ${counted(dropped.records, 'job')} of ${listed(dropped.topics)} that kept failing`
+        return { labels: { group }, summary, value: dropped.records }
+      }),
+  }),
+  rule({
+    name: 'NewDeadLetters',
+    when: 'a topic has received a dead letter within the last `withinSeconds` seconds',
+    severity: 'warning',
+    thresholds: { withinSeconds: 3_600 },
+    causes: [],
+    impact: null,
+    silencedBy: 'own process',
+    topics: ({ brokers }, { topic }) =>
+      brokers?.deadLetters?.filter(entry => entry.topic === topic).map(({ source }) => source) ?? [],
+    advice:
+      'The headers of a dead letter say why its record has failed. Fix the cause, and then replay the dead letters.',
+    find: ({ brokers, wallMs }, { withinSeconds }) =>
+      (brokers?.deadLetters ?? [])
+        .filter(({ ts }) => wallMs - ts <= withinSeconds * 1000)
+        .map(({ topic, source }) => ({
+          labels: { topic },
+          summary: `Topic ${topic} has new dead letters, from ${source}`,
+        })),
+  }),
+  rule({
     name: 'UnreadRecordsExpiring',
     when: 'the oldest unread record of a group has used more than `above` (0 to 1) of retention.ms or retention.bytes, unless the group is catching up or has been inactive for `abandonedHours` hours',
     severity: 'warning',

@@ -9,7 +9,7 @@ export interface EventRate {
   minute: number
   count: number
   usual: Baseline | undefined
-  /** The first minute. Missing in the state of earlier releases. */
+  /** The first minute. It may be missing in a stored state. */
   since?: number
   peaks?: HourlyPeaks
   /** Name used in alerts. */

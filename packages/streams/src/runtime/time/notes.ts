@@ -9,8 +9,7 @@ export type Notes = Pick<ReadonlyMap<string, number>, 'get'>
 const shortNotes = /^\d+( ([\w-]{7})+=[0-9a-z]+)+$/
 
 /**
- * Encodes a task's notes (named numbers) as offset metadata. Uses JSON if it fits, because earlier releases
- * read only JSON, and otherwise a compact form.
+ * Encodes a task's notes (named numbers) as offset metadata. Uses JSON if it fits, and otherwise a compact form.
  */
 export function notesText(notes: Iterable<readonly [name: string, value: number]>): string {
   const known = [...notes].filter(([, value]) => value >= 0)
@@ -23,7 +22,7 @@ export function notesText(notes: Iterable<readonly [name: string, value: number]
  * Encodes named numbers compactly, as in `1700000000000 8Pkl2aQ=0 …`. The greatest number comes first. Each
  * following entry has the form `hash=distance`: a hash of the name, and how far the entry's number is below
  * the greatest number, in base 36. The numbers of one task are close together, so the distances are short.
- * If that is still too long, names with the same number share one entry, which release 0.2 cannot read.
+ * If that is still too long, names with the same number share one entry.
  */
 function shortText(notes: readonly (readonly [string, number])[]): string {
   const greatest = Math.max(...notes.map(([, value]) => value))

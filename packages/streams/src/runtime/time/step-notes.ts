@@ -121,7 +121,7 @@ function copiesOf(step: Node, all: Notes, isOwn: boolean): Copy[] {
 
 function isLater(a: Copy, b: Copy): boolean {
   if (a.stamp !== undefined && b.stamp !== undefined) return a.stamp > b.stamp
-  // Notes without a stamp can be new only in the task's own offsets, if an earlier release has run it.
+  // Notes without a stamp can be new only in the task's own offsets.
   const isOutdated = (copy: Copy, other: Copy) =>
     !copy.isOwn && copy.stamp === undefined && other.stamp !== undefined
   if (isOutdated(a, b) || isOutdated(b, a)) return isOutdated(b, a)

@@ -65,6 +65,7 @@ import { interceptServers } from './http-servers.ts'
 import { Patches, syncImports } from './patches.ts'
 import { interceptOutput, interceptProcess } from './process-object.ts'
 import { guardResource, interceptIo } from './real-io.ts'
+import { interceptSchemaRegistries } from './schema-registries.ts'
 import { adoptCryptoJob, adoptZlib, interceptWebCrypto, type ZlibHandle } from './thread-pool.ts'
 import {
   adoptImmediate,
@@ -123,6 +124,7 @@ export function intercept(): () => void {
       interceptGlobals,
       interceptFiles,
       interceptWebCrypto,
+      interceptSchemaRegistries,
       interceptIo,
       // The next three interceptors allow some of the network calls that `interceptIo` refuses. The patch
       // that is installed last sees a call first, so these three must come after `interceptIo`.

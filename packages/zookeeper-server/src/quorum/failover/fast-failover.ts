@@ -81,8 +81,7 @@ export class FastFailover implements Greeter {
   /** The heartbeat links to the members that support fast failover, by server id. */
   readonly #links = new Map<Sid, PeerLink>()
   /**
-   * The servers that do not take part in fast failover: Apache's servers, earlier releases, and servers on
-   * which it is disabled.
+   * The servers that do not take part in fast failover: Apache's servers, and those on which it is disabled.
    */
   readonly #serversWithoutFailover = new Set<Sid>()
   /** The list of suspected servers that this server most recently sent to the other members. */

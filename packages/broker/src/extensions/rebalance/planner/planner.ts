@@ -109,6 +109,15 @@ export class Planner {
     return this
   }
 
+  /** Removes replicas on these brokers from each partition that has more replicas than there are targets. */
+  narrow(brokers: readonly number[]): this {
+    for (const placement of this.#placements)
+      for (const id of placement.replicas.filter(each => brokers.includes(each)))
+        if (placement.replicas.length > this.#racks.size)
+          this.#place(placement, without(placement.replicas, id))
+    return this
+  }
+
   /**
    * Returns the partitions that still have a replica on these brokers, largest first. A partition is listed
    * once for each such replica.

@@ -44,12 +44,6 @@ interface Source {
   readonly isCurrent: boolean
 }
 
-interface Letter {
-  /** The offset of the original record. */
-  readonly offset: number
-  readonly record: RecordToWrite
-}
-
 export interface DeadLetterSettings {
   readonly topic: string
   /**
@@ -69,14 +63,6 @@ export function deadLetterSettings(
 }
 
 const retryBackoff = { initialMs: 100, maxMs: 10_000 }
-/** Errors that are caused by the records, so that no retry can succeed. */
-const permanentErrors: ReadonlySet<number> = new Set([
-  errorCode.INVALID_RECORD,
-  errorCode.INVALID_TIMESTAMP,
-  errorCode.MESSAGE_TOO_LARGE,
-  errorCode.RECORD_LIST_TOO_LARGE,
-  errorCode.UNSUPPORTED_FOR_MESSAGE_FORMAT,
-])
 const reportDropsMs = 300_000
 const readBytes = 1024 * 1024
 /** Upper bound on the overhead of a record and its batch, beyond key, value and headers. */
@@ -86,9 +72,8 @@ const overheadBytes = 100
  * Writes records that a share group has rejected, or that have reached the delivery limit, to the group's
  * dead-letter topic (KIP-1191). Headers identify the original record and the reason.
  *
- * While the topic is unavailable, the write is retried. If the topic is misconfigured or rejects the write,
- * the original records are archived without a dead letter, as in Apache Kafka. They are then reported as
- * dropped.
+ * While the topic is unavailable, is misconfigured or refuses a record, the write is retried. A record is
+ * archived without a dead letter only if the operator takes the topic from the group in the meantime.
  */
 export class DeadLetterWriter {
   readonly #broker: DeadLetterHost
@@ -120,15 +105,17 @@ export class DeadLetterWriter {
     try {
       for (let retries = 0; from.isCurrent; retries++) {
         const settings = deadLetterSettings(ofBroker.values, configs.groupTexts(from.id.groupId))
-        const problem =
-          settings === null ? 'the group no longer has one' : await this.#problemOf(settings.topic)
-        if (settings === null || problem !== null) {
-          for (const { first, last } of letters) this.#drop(from, first, last, problem!)
+        if (settings === null) {
+          for (const { first, last } of letters) this.#drop(from, first, last)
           return true
         }
-        const code = await this.#writeAll(from, letters, settings)
-        if (code === errorCode.NONE) return true
-        const wait = `Share group ${from.id.groupId} cannot write dead letters to ${settings.topic}, and will stall in ${from.partition.log.name} until it can: ${errorName(code)}.`
+        let problem = await this.#problemOf(settings.topic)
+        if (problem === null) {
+          const code = await this.#writeAll(from, letters, settings)
+          if (code === errorCode.NONE) return true
+          problem = errorName(code)
+        }
+        const wait = `Share group ${from.id.groupId} cannot write dead letters to ${settings.topic}, and will stall in ${from.partition.log.name} until it can: ${problem}.`
         if (this.#waits.get(from) !== wait) this.#log.warn(wait)
         this.#waits.set(from, wait)
         await sleep(clock, backoff(retryBackoff, retries, this.#broker.random))
@@ -139,10 +126,10 @@ export class DeadLetterWriter {
     }
   }
 
-  #drop({ id, partition }: Source, first: number, last: number, reason: string): void {
+  #drop({ id, partition }: Source, first: number, last: number): void {
     const { metrics, clock } = this.#broker
     metrics.shareGroups.addDropped({ ...id, topic: partition.topic }, 'dead_letter_failed', last - first + 1)
-    const problem = `Share group ${id.groupId} is archiving records without writing them to a dead-letter topic: ${reason}. They are offsets ${first} to ${last} of ${partition.log.name}.`
+    const problem = `Share group ${id.groupId} is archiving records without writing them to a dead-letter topic, because the group no longer has one. They are offsets ${first} to ${last} of ${partition.log.name}.`
     this.#log.warn(problem)
     this.#drops.set(id.groupId, { problem, untilMs: clock.monotonicMs() + reportDropsMs })
   }
@@ -184,7 +171,7 @@ export class DeadLetterWriter {
     // A compacted topic requires keys. A group cannot be configured with a compacted dead-letter topic, but
     // the topic's cleanup policy may have changed afterwards.
     const needsKeys = isCompacted(settings.values, configs.topicTexts(topic).get('cleanup.policy'))
-    let waiting: Letter[] = []
+    let waiting: RecordToWrite[] = []
     let waitingBytes = overheadBytes
     for (const range of letters)
       for (let offset = range.first; offset <= range.last; offset++) {
@@ -202,7 +189,7 @@ export class DeadLetterWriter {
           waiting = []
           waitingBytes = overheadBytes
         }
-        waiting.push({ offset, record })
+        waiting.push(record)
         waitingBytes += sizeOf(record)
       }
     return this.#send(from, topic, waiting)
@@ -233,27 +220,14 @@ export class DeadLetterWriter {
     return null
   }
 
-  /**
-   * Appends dead letters to the topic. Records that the topic rejects permanently are dropped, because
-   * retrying them would stall the group forever. Returns the code of any other error.
-   */
-  async #send(from: Source, topic: string, letters: readonly Letter[]): Promise<number> {
+  /** Appends dead letters to the topic, and returns the error code. */
+  async #send(from: Source, topic: string, records: readonly RecordToWrite[]): Promise<number> {
     const counts = this.#broker.metrics.shareGroups.deadLettersOf(from.id.groupId)
     counts.writes++
-    const records = letters.map(({ record }) => record)
     const code = await this.#append(from, topic, records)
     if (code === errorCode.NONE) counts.records += records.length
     else counts.failedWrites++
-    if (!permanentErrors.has(code)) return code
-    if (letters.length === 1) {
-      const { offset } = letters[0]!
-      this.#drop(from, offset, offset, `${topic} refuses them with ${errorName(code)}`)
-      return errorCode.NONE
-    }
-    const half = letters.length >> 1
-    return (
-      (await this.#send(from, topic, letters.slice(0, half))) || this.#send(from, topic, letters.slice(half))
-    )
+    return code
   }
 
   async #append({ id }: Source, topic: string, records: readonly RecordToWrite[]): Promise<number> {

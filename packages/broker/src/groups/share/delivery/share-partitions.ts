@@ -4,6 +4,7 @@ import type { MetadataCache } from '../../../metadata/metadata-cache.ts'
 import type { ReplicaManager } from '../../../replication/replica-manager.ts'
 import { shareKey } from '../state/progress-of-partition.ts'
 import type { SharePartitionId } from '../state/share-progress.ts'
+import type { Backoff } from './deliveries.ts'
 import { SharePartition, type SharingHost } from './share-partition.ts'
 
 interface PartitionsHost extends SharingHost {
@@ -15,6 +16,11 @@ interface PartitionsHost extends SharingHost {
 export class SharePartitions {
   readonly #host: PartitionsHost
   readonly #open = new Map<string, SharePartition>()
+  /**
+   * The backoffs of closed share partitions. A record that crashes the last member closes its share partition.
+   * Without its backoff, it would be delivered first to each new member, and later records never would be.
+   */
+  readonly #backoffs = new Map<string, readonly Backoff[]>()
 
   constructor(host: PartitionsHost) {
     this.#host = host
@@ -26,8 +32,19 @@ export class SharePartitions {
   }
 
   #close(key: string): void {
-    this.#open.get(key)?.end()
+    const partition = this.#open.get(key)
+    if (partition === undefined) return
+    this.#keepBackoffs(key, partition.backoffs)
+    partition.end()
     this.#open.delete(key)
+  }
+
+  #keepBackoffs(key: string, backoffs: readonly Backoff[]): void {
+    if (backoffs.length === 0) return
+    const nowMs = this.#host.clock.monotonicMs()
+    for (const [other, kept] of this.#backoffs)
+      if (kept.every(({ retryAtMs }) => retryAtMs <= nowMs)) this.#backoffs.delete(other)
+    this.#backoffs.set(key, backoffs)
   }
 
   /** Returns the share partition, or the error code for the member. */
@@ -42,7 +59,8 @@ export class SharePartitions {
     const known = this.#open.get(key)
     if (known?.partition === partition && known.isCurrent) return known
     known?.end()
-    const opened = new SharePartition(id, partition, this.#host)
+    const opened = new SharePartition(id, partition, this.#host, this.#backoffs.get(key) ?? [])
+    this.#backoffs.delete(key)
     this.#open.set(key, opened)
     return opened
   }

@@ -15,6 +15,17 @@ export const short: ShortSpec = {
     'add-config': { short: 'c', synonyms: ['set', 'config'], isRepeatable: true },
     'delete-config': { synonyms: ['unset'], about: 'Configs to reset to their defaults.' },
   },
+  everydayOptions: [
+    'bootstrap-server',
+    'command-config',
+    'delete-config',
+    'group',
+    'broker',
+    'broker-defaults',
+    'user',
+    'client',
+    'all',
+  ],
   examples: [
     'vivarium configs describe orders',
     'vivarium configs alter orders retention.ms=7d retention.bytes=1GB',

@@ -1,13 +1,13 @@
 import { MalformedBytesError } from '@vivarium/bytes'
 import { decodeStored, offsetCommitKey, offsetCommitValue } from '@vivarium/kafka-protocol'
 import { ToolError } from '../../../tool/tool.ts'
-import type { RecordPrinter } from './record-printer.ts'
+import type { Printer } from './record-printer.ts'
 
 /** Formats the commits in `__consumer_offsets` as Apache's OffsetsMessageFormatter does, and skips the groups' records. */
-export const commitPrinter: Pick<RecordPrinter, 'print'> = {
-  print({ topic, partition, offset, key, value }) {
+export const commitPrinter: Printer = {
+  print({ topic, partition, offset, key, value }, output) {
     try {
-      return Buffer.from(key === null || !isCommit(key) ? '' : `${keyText(key)}::${valueText(value)}\n`)
+      if (key !== null && isCommit(key)) output.utf8(`${keyText(key)}::${valueText(value)}\n`)
     } catch (error) {
       if (!(error instanceof MalformedBytesError)) throw error
       throw new ToolError(`offset ${offset} of ${topic}-${partition} is not a commit: ${error.message}`)

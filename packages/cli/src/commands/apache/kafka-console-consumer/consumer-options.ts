@@ -11,7 +11,8 @@ import { takesTime } from '../../../tool/conventions.ts'
 import { type CommonOption, ignoredOption, type Options, UsageError } from '../../../tool/options.ts'
 import { commitPrinter } from './commit-printer.ts'
 import { RecordDecoder } from './decoding.ts'
-import { formatterProperties, jsonPrinter, RecordPrinter } from './record-printer.ts'
+import { formatterProperties, jsonPrinter, type Printer, RecordPrinter } from './record-printer.ts'
+import type { RecordSearch } from './record-search.ts'
 import { RecordTemplate } from './record-template.ts'
 import { short } from './short-grammar.ts'
 
@@ -19,7 +20,6 @@ export const spec = {
   name: 'kafka-console-consumer',
   about: 'Print the records of a topic.',
   plainWords: { subject: 'topic' },
-  endsWithReader: true,
   options: {
     'bootstrap-server': { argument: '<host:port,…>', about: 'Brokers to connect to.' },
     topic: { argument: '<name>', about: 'The topic to read.' },
@@ -46,8 +46,8 @@ export const spec = {
     },
     'isolation-level': {
       argument: '<read_committed|read_uncommitted>',
-      about: 'Isolation level: whether to show records of open and aborted transactions.',
-      default: 'read_uncommitted',
+      about:
+        'Whether to show records of open and aborted transactions. By default, only kafka-console-consumer.sh does.',
     },
     property: {
       argument: '<key=value>',
@@ -79,7 +79,7 @@ export const spec = {
 } as const
 
 export type Name = keyof typeof spec.options
-type Given = Options<Name | CommonOption | 'raw' | 'until-end'>
+type Given = Options<Name | CommonOption | 'raw' | 'until-end' | 'filter'>
 
 export const consumerProperties = [
   'auto.offset.reset',
@@ -118,8 +118,9 @@ export interface Settings {
   requestTimeoutMs: number
   security: ClientSecurity
   skipsErrors: boolean
-  printer: Pick<RecordPrinter, 'print'>
+  printer: Printer
   decoder: RecordDecoder | undefined
+  search: RecordSearch | undefined
 }
 
 /** Reads and checks the options. Throws a UsageError. */
@@ -137,13 +138,19 @@ export async function settingsOf(options: Given, io: CommandIo): Promise<Setting
   warnOfUnused(formatting, formatterProperties, io)
   const printer = printerOf(options, formatting)
   const isolation =
-    options.value('isolation-level') ?? properties.get('isolation.level') ?? 'read_uncommitted'
+    options.value('isolation-level') ??
+    properties.get('isolation.level') ??
+    (io.isShortName ? 'read_committed' : 'read_uncommitted')
   if (isolation !== 'read_committed' && isolation !== 'read_uncommitted')
     throw new UsageError(`--isolation-level takes read_committed or read_uncommitted, not ${isolation}`)
   const groupId = groupOf(options, properties)
   if (groupId !== null && options.has('until-end'))
     throw new UsageError(
       'A member of a group cannot use --until-end. Fix: stop it with -n, or with --timeout-ms 10000',
+    )
+  if (groupId !== null && options.has('filter'))
+    throw new UsageError(
+      'A member of a group cannot use --filter, because the group would skip the other records',
     )
   const security = await clientSecurity(properties)
   const withoutDeserializer = (['key', 'value'] as const).filter(
@@ -168,6 +175,9 @@ export async function settingsOf(options: Given, io: CommandIo): Promise<Setting
     skipsErrors: options.has('skip-message-on-error'),
     printer,
     decoder: mayDecode ? new RecordDecoder(withoutDeserializer, options, security, io) : undefined,
+    search: options.has('filter')
+      ? await (await import('./record-search.ts')).RecordSearch.open(options, security)
+      : undefined,
   }
 }
 

@@ -81,6 +81,6 @@ export class RecordDecoder {
   }
 }
 
-function hasSchemaId(bytes: Buffer | null): boolean {
+export function hasSchemaId(bytes: Buffer | null): boolean {
   return bytes !== null && bytes.length > headBytes && bytes[0] === 0 && bytes.readInt32BE(1) > 0
 }

@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
+  Admin,
   type ClientWarning,
   type Cluster,
   DamagedRecordsError,
@@ -29,6 +30,7 @@ import { suggestion } from '../../../tool/suggestion.ts'
 import { ToolError, tool } from '../../../tool/tool.ts'
 import { type Name, type Settings, settingsOf, spec } from './consumer-options.ts'
 import { lastRecords } from './last-records.ts'
+import { OpenTransactions } from './open-transactions.ts'
 import { Printing } from './printing.ts'
 import type { PrintableRecord } from './record-printer.ts'
 
@@ -50,6 +52,10 @@ export const run = tool<Name>(spec, async (options, io, out) => {
   try {
     const topics = await topicsOf(cluster, settings, printing, io)
     if (topics.length === 0) return
+    const transactions = await transactionsToReport(cluster, settings, topics, io)
+    const stopsAtEnd = settings.untilEnd || settings.last !== null
+    if (stopsAtEnd) await transactions?.report()
+    using _watch = stopsAtEnd ? null : transactions?.watch()
     if (settings.groupId !== null && settings.partition === null)
       await readAsMember(cluster, settings, settings.groupId, topics, printing, io)
     else await readAlone(cluster, settings, topics, printing, io, out)
@@ -90,6 +96,26 @@ async function topicsOf(
   return names
 }
 
+/** Returns null if open transactions hold nothing back, and under Apache's name, whose tool does not report them. */
+async function transactionsToReport(
+  cluster: Cluster,
+  settings: Settings,
+  topics: readonly string[],
+  io: CommandIo,
+): Promise<OpenTransactions | null> {
+  if (!io.isShortName || !settings.isReadCommitted) return null
+  return new OpenTransactions(cluster, await wantedPartitions(cluster, settings, topics), io)
+}
+
+async function wantedPartitions(
+  cluster: Cluster,
+  settings: Settings,
+  topics: readonly string[],
+): Promise<TopicPartition[]> {
+  const all = await partitionsOf(cluster, topics)
+  return all.filter(({ partition }) => settings.partition === null || partition === settings.partition)
+}
+
 async function readAlone(
   cluster: Cluster,
   settings: Settings,
@@ -98,10 +124,7 @@ async function readAlone(
   io: CommandIo,
   out: Output,
 ): Promise<void> {
-  const all = await partitionsOf(cluster, topics)
-  const wanted = all.filter(
-    ({ partition }) => settings.partition === null || partition === settings.partition,
-  )
+  const wanted = await wantedPartitions(cluster, settings, topics)
   if (wanted.length === 0) throw new ToolError(`Topic ${topics[0]} has no partition ${settings.partition}`)
   if (settings.last !== null) return await printLast(cluster, wanted, settings, printing, out)
   const lateStart = settings.sinceMs ?? (settings.start === earliest ? 'earliest' : Date.now())
@@ -127,10 +150,7 @@ async function readAlone(
   try {
     while (!printing.isOver) {
       for (const fetched of (await printing.orEnd(reader.poll(pollMs))) ?? [])
-        for (const record of soundRecords(fetched, warn)) {
-          if (printing.isOver) break
-          await printing.print(record)
-        }
+        await printing.print(soundRecords(fetched, warn))
       await printing.flush()
     }
   } finally {
@@ -175,11 +195,10 @@ async function printUntilEnd(
     }),
   )
   const printAll = async () => {
-    for await (const records of readTopics(cluster, from, { isReadCommitted, untilEnd: true }))
-      for (const record of records) {
-        if (printing.isOver) return
-        await printing.print({ ...record, timestamp: timeOf(record) })
-      }
+    for await (const records of readTopics(cluster, from, { isReadCommitted, untilEnd: true })) {
+      await printing.print(records)
+      if (printing.isOver) return
+    }
   }
   await printing.orEnd(printAll())
   noteUnavailable(
@@ -191,14 +210,16 @@ async function printUntilEnd(
 async function printLast(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-  { last, isReadCommitted }: Settings,
+  { last, isReadCommitted, search }: Settings,
   printing: Printing,
   out: Output,
 ): Promise<void> {
   const { extents, unavailable } = await availableExtents(cluster, partitions)
-  const records = await printing.orEnd(lastRecords(cluster, extents, last!, isReadCommitted))
-  for (const record of records ?? [])
-    if (!printing.isOver) await printing.print({ ...record, timestamp: timeOf(record) })
+  const matches = search && ((record: ReceivedRecord) => search.matches(record))
+  const records = await printing.orEnd(
+    lastRecords(cluster, extents, { count: last!, isReadCommitted, matches }),
+  )
+  await printing.print(records ?? [])
   noteUnavailable(out, unavailable)
 }
 
@@ -213,8 +234,8 @@ function* soundRecords(
   for (;;)
     try {
       while (records.next()) {
-        const { offset, key, value, headers } = records
-        yield { topic, partition, offset, key, value, headers, timestamp: timeOf(records) }
+        const { offset, key, value, headers, timestampType, timestampMs } = records
+        yield { topic, partition, offset, key, value, headers, timestampType, timestampMs }
       }
       return
     } catch (error) {
@@ -229,13 +250,6 @@ function* soundRecords(
     }
 }
 
-function timeOf({
-  timestampType,
-  timestampMs,
-}: Pick<ReceivedRecord, 'timestampType' | 'timestampMs'>): string {
-  return `${timestampType}:${timestampMs}`
-}
-
 /** Reads as a member of a group. */
 async function readAsMember(
   cluster: Cluster,
@@ -247,24 +261,29 @@ async function readAsMember(
 ): Promise<void> {
   const { isReadCommitted, commits } = settings
   const startAt = settings.start === earliest ? 'earliest' : 'latest'
-  const consumer = new GroupConsumer(cluster, { groupId, topics, startAt, isReadCommitted, commits })
-  const timer = setInterval(() => {
-    if (commits) consumer.commit().catch(error => io.stderr.write(`WARN ${error.message}\n`))
-  }, commitIntervalMs)
-  try {
-    while (!printing.isOver) {
-      const records = await consumer.poll(pollMs)
-      for (const [index, record] of records.entries()) {
-        if (printing.isOver) {
-          consumer.giveBack(records.slice(index))
-          break
-        }
-        await printing.print({ ...record, timestamp: timeOf(record) })
-      }
-      await printing.flush()
-    }
-    await consumer.close()
-  } finally {
-    clearInterval(timer)
+  // A member that exits without leaving blocks the group until its session times out.
+  await using consumer = new GroupConsumer(cluster, {
+    groupId,
+    topics,
+    startAt,
+    isReadCommitted,
+    commits,
+    commitIntervalMs,
+  })
+  while (!printing.isOver) {
+    const records = await consumer.poll(pollMs)
+    const takenCount = await printing.print(records)
+    if (takenCount < records.length) consumer.giveBack(records.slice(takenCount))
+    await printing.flush()
   }
+  if (!commits) return
+  const settling = printing.isOutputClosed ? rewind(cluster, consumer, groupId) : consumer.commit()
+  await settling.catch(error => io.stderr.write(`WARN ${error.message}\n`))
+}
+
+/** Returns to the committed offsets, so that leaving does not commit the records that a closed pipe has discarded. */
+async function rewind(cluster: Cluster, consumer: GroupConsumer, groupId: string): Promise<void> {
+  const committed = await new Admin(cluster).listConsumerGroupOffsets(groupId)
+  const assigned = new Set(consumer.assignment.map(partitionName))
+  for (const position of committed) if (assigned.has(partitionName(position))) consumer.seek(position)
 }

@@ -9,6 +9,13 @@ export interface Extent {
   end: number
 }
 
+interface Wanted {
+  readonly count: number
+  readonly isReadCommitted: boolean
+  /** Without it, every record counts. */
+  readonly matches?: ((record: ReceivedRecord) => Promise<boolean>) | undefined
+}
+
 const wider = 10
 
 /**
@@ -18,13 +25,13 @@ const wider = 10
 export async function lastRecords(
   cluster: Cluster,
   partitions: readonly Extent[],
-  count: number,
-  isReadCommitted: boolean,
+  wanted: Wanted,
 ): Promise<ReceivedRecord[]> {
+  const { count } = wanted
   const found: ReceivedRecord[][] = []
   let open = partitions.filter(({ start, end }) => start < end)
   for (let distance = count; open.length > 0; distance *= wider) {
-    const lists = await readBack(cluster, open, { distance, count, isReadCommitted })
+    const lists = await readBack(cluster, open, distance, wanted)
     const isDone = ({ start, end }: Extent, index: number) =>
       lists[index]!.length === count || end - distance <= start
     found.push(...lists.filter((_, index) => isDone(open[index]!, index)))
@@ -37,7 +44,8 @@ export async function lastRecords(
 async function readBack(
   cluster: Cluster,
   partitions: readonly Extent[],
-  { distance, count, isReadCommitted }: { distance: number; count: number; isReadCommitted: boolean },
+  distance: number,
+  { count, isReadCommitted, matches }: Wanted,
 ): Promise<ReceivedRecord[][]> {
   const lists = new Map(
     partitions.map(({ topic, partition }) => [`${topic}-${partition}`, new Fifo<ReceivedRecord>()]),
@@ -48,6 +56,7 @@ async function readBack(
   }))
   for await (const records of readTopics(cluster, from, { isReadCommitted, untilEnd: true }))
     for (const record of records) {
+      if (matches !== undefined && !(await matches(record))) continue
       const list = lists.get(`${record.topic}-${record.partition}`)!
       list.push(record)
       if (list.length > count) list.shift()

@@ -1,9 +1,10 @@
-import { once } from 'node:events'
+import { ByteWriter } from '@vivarium/bytes'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { CommandIo } from '../../../io.ts'
 import { ToolError } from '../../../tool/tool.ts'
 import type { RecordDecoder } from './decoding.ts'
-import type { PrintableRecord, RecordPrinter } from './record-printer.ts'
+import type { PrintableRecord, Printer } from './record-printer.ts'
+import type { RecordSearch } from './record-search.ts'
 
 export interface PrintingOptions {
   /** −1: all. */
@@ -12,23 +13,27 @@ export interface PrintingOptions {
   timeoutMs: number
   /** Whether to continue after records that cannot be printed. */
   skipsErrors: boolean
-  printer: Pick<RecordPrinter, 'print'>
+  printer: Printer
   decoder?: RecordDecoder | undefined
+  search?: RecordSearch | undefined
 }
 
 /** Records are buffered up to this size: one write per record would dominate the run time. */
 const writeBytes = 64 * 1024
 
-/** Prints records until --max-messages, --timeout-ms or Ctrl-C ends it. */
+/** Prints records until --max-messages, --timeout-ms, Ctrl-C or a closed output ends it. */
 export class Printing {
   readonly #settings: PrintingOptions
   readonly #io: CommandIo
   readonly #ended = Promise.withResolvers<null>()
-  #count = 0
+  readonly #unwritten = new ByteWriter()
   #timer: NodeJS.Timeout | null = null
-  #unwritten: Buffer[] = []
-  #unwrittenBytes = 0
+  #isWriting = false
+  /** How many records have been printed. */
+  count = 0
   isOver = false
+  /** Whether a write has failed, as in `… | head`. The owner of the stream reports other causes. */
+  isOutputClosed = false
 
   constructor(settings: PrintingOptions, io: CommandIo) {
     this.#settings = settings
@@ -50,33 +55,44 @@ export class Printing {
     return this.#ended.promise
   }
 
-  /** Returns whether the record could be printed. */
-  async print(record: PrintableRecord): Promise<boolean> {
-    this.#expectMore()
-    let bytes: Buffer
-    try {
-      const { printer, decoder } = this.#settings
-      bytes = printer.print(decoder?.appliesTo(record) ? await decoder.decode(record) : record)
-    } catch (error) {
-      if (!this.#settings.skipsErrors || !(error instanceof ToolError)) throw error
-      this.#io.stderr.write(`Error processing message, skipping this message: ${error.message}\n`)
-      return false
+  /**
+   * Prints the records, unless printing ends first. Returns how many of them it has printed or skipped. It takes many
+   * records, because a promise for each would cost more than printing it.
+   */
+  async print(records: Iterable<PrintableRecord>): Promise<number> {
+    const { printer, decoder, search, maxMessages } = this.#settings
+    const output = this.#unwritten
+    let takenCount = 0
+    for (const record of records) {
+      if (this.isOver) break
+      takenCount++
+      this.#expectMore()
+      try {
+        if (search !== undefined && !(await search.matches(record))) continue
+        printer.print(decoder?.appliesTo(record) ? await decoder.decode(record) : record, output)
+      } catch (error) {
+        if (!this.#settings.skipsErrors || !(error instanceof ToolError)) throw error
+        this.#io.stderr.write(`Error processing message, skipping this message: ${error.message}\n`)
+        continue
+      }
+      if (++this.count === maxMessages) this.#end()
+      if (output.length >= writeBytes) await this.flush()
     }
-    this.#count++
-    this.#unwritten.push(bytes)
-    this.#unwrittenBytes += bytes.length
-    if (this.#count === this.#settings.maxMessages) this.#end()
-    if (this.#unwrittenBytes >= writeBytes) await this.flush()
-    return true
+    return takenCount
   }
 
-  /** Writes the records printed so far. Call before you wait for more. */
+  /** Resolves when the records printed so far have left this process. Call before you wait for more. */
   async flush(): Promise<void> {
-    if (this.#unwrittenBytes === 0) return
-    const bytes = Buffer.concat(this.#unwritten)
-    this.#unwritten = []
-    this.#unwrittenBytes = 0
-    if (!this.#io.stdout.write(bytes)) await once(this.#io.stdout, 'drain')
+    if (this.#unwritten.length === 0) return
+    // The stream may keep the bytes, so it gets a copy.
+    const bytes = Buffer.from(this.#unwritten.written())
+    this.#unwritten.reset()
+    this.#isWriting = true
+    const error = await new Promise(resolve => this.#io.stdout.write(bytes, resolve))
+    this.#isWriting = false
+    if (!error) return this.#expectMore()
+    this.isOutputClosed = true
+    this.#end()
   }
 
   async finish(): Promise<void> {
@@ -84,7 +100,9 @@ export class Printing {
     await this.flush()
     process.off('SIGINT', this.#end)
     process.off('SIGTERM', this.#end)
-    this.#io.stderr.write(`Processed a total of ${this.#count} messages\n`)
+    if (this.isOutputClosed) return
+    for (const remark of this.#settings.search?.remarks ?? []) this.#io.stderr.write(`WARN ${remark}\n`)
+    this.#io.stderr.write(`Processed a total of ${this.count} messages\n`)
   }
 
   #end = (): void => {
@@ -93,10 +111,15 @@ export class Printing {
     this.#ended.resolve(null)
   }
 
+  /** Time spent waiting for a slow reader of the output does not count. `flush` restarts the timer. */
+  #timeOut = (): void => {
+    if (!this.#isWriting) this.#end()
+  }
+
   #expectMore(): void {
     const { timeoutMs } = this.#settings
     if (timeoutMs < 0 || this.isOver) return
-    if (this.#timer === null) this.#timer = setTimeout(this.#end, timeoutMs)
+    if (this.#timer === null) this.#timer = setTimeout(this.#timeOut, timeoutMs)
     else this.#timer.refresh()
   }
 }

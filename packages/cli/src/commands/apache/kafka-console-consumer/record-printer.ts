@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import type { ByteWriter } from '@vivarium/bytes'
 import { doubleText, floatText } from '../../../kafka-tools/java-numbers.ts'
 import { ToolError } from '../../../tool/tool.ts'
 
@@ -7,13 +8,23 @@ export interface PrintableRecord {
   topic: string
   partition: number
   offset: number | bigint
-  /** Type and time, such as `CreateTime:1700000000000`. */
-  timestamp: string
+  timestampType: string
+  timestampMs: number
   key: Buffer | null
   value: Buffer | null
   headers: readonly (readonly [Buffer | string, Buffer | null])[]
   /** The record's delivery count in a share group. */
   deliveries?: number
+}
+
+export interface Printer {
+  /** Appends the text of a record. If the record does not fit the format, appends nothing and throws a ToolError. */
+  print(record: PrintableRecord, output: ByteWriter): void
+}
+
+export function append(output: ByteWriter, piece: Buffer | string): void {
+  if (typeof piece === 'string') output.utf8(piece)
+  else output.bytes(piece)
 }
 
 export const formatterProperties = [
@@ -71,21 +82,23 @@ export function deserializerNamed(className: string): Deserializer {
 }
 
 /** Formats each record as a line of JSON. Binary data becomes `{"base64":"…"}`. */
-export const jsonPrinter: Pick<RecordPrinter, 'print'> = {
-  print: ({ topic, partition, offset, timestamp, key, value, headers, deliveries }) => {
-    const [timestampType, ms] = timestamp.split(':')
+export const jsonPrinter: Printer = {
+  print: (
+    { topic, partition, offset, timestampMs, timestampType, key, value, headers, deliveries },
+    output,
+  ) => {
     const record = {
       topic,
       partition,
       offset: Number(offset),
-      timestamp: Number(ms),
+      timestamp: timestampMs,
       timestampType,
       headers: headers.map(([name, content]) => ({ key: String(name), value: textOrBase64(content) })),
       key: textOrBase64(key),
       value: textOrBase64(value),
       ...(deliveries !== undefined && { deliveries }),
     }
-    return Buffer.from(`${JSON.stringify(record)}\n`)
+    output.utf8(`${JSON.stringify(record)}\n`)
   },
 }
 
@@ -95,7 +108,7 @@ function textOrBase64(bytes: Buffer | null): string | { base64: string } | null 
 }
 
 /** Formats records as Apache's DefaultMessageFormatter does. */
-export class RecordPrinter {
+export class RecordPrinter implements Printer {
   readonly #shows: Record<
     'timestamp' | 'partition' | 'offset' | 'delivery' | 'headers' | 'key' | 'value',
     boolean
@@ -135,24 +148,22 @@ export class RecordPrinter {
     this.#header = deserializer('headers.deserializer', null)
   }
 
-  print(record: PrintableRecord): Buffer {
+  print(record: PrintableRecord, output: ByteWriter): void {
     const shows = this.#shows
     const cells: (string | Buffer)[] = []
-    if (shows.timestamp) cells.push(record.timestamp)
+    if (shows.timestamp) cells.push(`${record.timestampType}:${record.timestampMs}`)
     if (shows.partition) cells.push(`Partition:${record.partition}`)
     if (shows.offset) cells.push(`Offset:${record.offset}`)
     if (shows.delivery) cells.push(`Delivery:${record.deliveries ?? 'NOT_PRESENT'}`)
     if (shows.headers) cells.push(this.#headersCell(record.headers))
     if (shows.key) cells.push(this.#cell(record.key, this.#key))
     if (shows.value) cells.push(this.#cell(record.value, this.#value))
-    const pieces: Buffer[] = []
     for (const [i, cell] of cells.entries()) {
-      if (i > 0) pieces.push(Buffer.from(this.#separator))
-      pieces.push(typeof cell === 'string' ? Buffer.from(cell) : cell)
+      if (i > 0) output.utf8(this.#separator)
+      append(output, cell)
     }
     // Apache's tool prints no empty lines either, and people count records that way.
-    if (cells.length > 0) pieces.push(Buffer.from(this.#lineEnd))
-    return Buffer.concat(pieces)
+    if (cells.length > 0) output.utf8(this.#lineEnd)
   }
 
   #cell(bytes: Buffer | null, deserializer: Deserializer): string | Buffer {

@@ -1,5 +1,6 @@
+import type { ByteWriter } from '@vivarium/bytes'
 import { UsageError } from '../../../tool/options.ts'
-import type { PrintableRecord } from './record-printer.ts'
+import { append, type PrintableRecord, type Printer } from './record-printer.ts'
 
 type Piece = (record: PrintableRecord) => Buffer | string
 
@@ -13,7 +14,7 @@ const pieces: Readonly<Record<string, Piece>> = {
   v: ({ value }) => value ?? '',
   K: ({ key }) => String(key?.length ?? -1),
   S: ({ value }) => String(value?.length ?? -1),
-  T: ({ timestamp }) => timestamp.slice(timestamp.indexOf(':') + 1),
+  T: ({ timestampMs }) => String(timestampMs),
   h: ({ headers }) => headers.map(([name, value]) => `${name}=${value ?? 'NULL'}`).join(','),
   '%': () => '%',
 }
@@ -23,7 +24,7 @@ const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '
  * Prints records in the format of a template such as `%o %k: %s\n`. Throws a UsageError if an unknown letter
  * follows a `%`.
  */
-export class RecordTemplate {
+export class RecordTemplate implements Printer {
   readonly #pieces: readonly Piece[]
 
   constructor(template: string) {
@@ -38,7 +39,7 @@ export class RecordTemplate {
     )
   }
 
-  print(record: PrintableRecord): Buffer {
-    return Buffer.concat(this.#pieces.map(piece => Buffer.from(piece(record) as string)))
+  print(record: PrintableRecord, output: ByteWriter): void {
+    for (const piece of this.#pieces) append(output, piece(record))
   }
 }

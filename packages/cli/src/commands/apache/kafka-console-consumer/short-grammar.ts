@@ -26,6 +26,11 @@ export const short: ShortSpec = {
       synonyms: ['exit'],
       about: 'Exit at the end of the topic, instead of waiting for more records.',
     },
+    filter: {
+      synonyms: ['search', 'grep'],
+      argument: '<search>',
+      about: 'Print only the records that match: words, field=value, or an expression in CEL.',
+    },
     decode: {
       synonyms: ['use-schema-registry'],
       about: 'Print records that have a schema as JSON. This is the default in a terminal.',
@@ -33,11 +38,13 @@ export const short: ShortSpec = {
     raw: { about: 'Never decode records.' },
     ...registryOption,
   },
+  everydayOptions: ['bootstrap-server', 'from-beginning', 'since', 'consumer.config'],
   examples: [
     'vivarium consume orders --from-beginning',
     'vivarium consume orders -n 2                  # the first two records',
     "vivarium consume orders --last 10 --format '%o %k: %s\\n'",
     'vivarium consume orders --since 2h --until-end --json',
+    "vivarium consume orders --filter 'offset > 100 && key == null' --until-end",
     'vivarium consume orders --last 1 --decode     # Avro or Protobuf as JSON',
   ],
   notes:
@@ -52,7 +59,7 @@ export const short: ShortSpec = {
     const key = given.value('key-deserializer')
     if (key !== null && !/deserializer$/i.test(key.trim()))
       throw new UsageError(
-        `--key does not select records: it is short for --key-deserializer, which takes a class such as LongDeserializer. To find the key ${key}, print the keys with --format '%k %s\\n' and filter the lines, or search in the dashboard`,
+        `--key does not select records: it is short for --key-deserializer, which takes a class such as LongDeserializer. To find the key ${key}, use --filter key=${key}`,
       )
     return withStart(given).replacing({
       ...(count !== null && { 'max-messages': [String(count)] }),

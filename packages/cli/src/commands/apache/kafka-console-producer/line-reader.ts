@@ -1,5 +1,15 @@
-import type { RecordToSend } from '../../../kafka-tools/record-sender.ts'
 import { ToolError } from '../../../tool/tool.ts'
+
+/** The record of a line. Text stays a string, which the producer encodes straight into its batch. */
+export interface LineRecord {
+  readonly topic: string
+  key: string | Buffer | null
+  value: string | Buffer | null
+  headers: readonly (readonly [string, string | null])[]
+  partition?: number
+}
+
+const noHeaders: LineRecord['headers'] = []
 
 /** How the console producer turns a line into a record. Set by Apache's properties such as `parse.key`. */
 export interface LineLayout {
@@ -48,7 +58,7 @@ export function lineLayout(properties: ReadonlyMap<string, string>): LineLayout 
 }
 
 /** Parses headers, key and value, in this order. Throws a ToolError that names the line. */
-export function parseLine(line: string, lineNumber: number, layout: LineLayout): RecordToSend {
+export function parseLine(topic: string, line: string, lineNumber: number, layout: LineLayout): LineRecord {
   let rest: string = line
   const cut = (separator: string, what: string): string | null => {
     const at = rest.indexOf(separator)
@@ -63,17 +73,18 @@ export function parseLine(line: string, lineNumber: number, layout: LineLayout):
   const headers = layout.parsesHeaders ? cut(layout.headersDelimiter, 'header delimiter') : null
   const key = layout.parsesKey ? cut(layout.keySeparator, 'key separator') : null
   return {
-    headers: headers === null ? [] : parseHeaders(headers, lineNumber, layout),
-    key: key === null ? null : bytesOf(key, layout),
-    value: bytesOf(rest, layout),
+    topic,
+    headers: headers === null ? noHeaders : parseHeaders(headers, lineNumber, layout),
+    key: key === null ? null : unlessNull(key, layout),
+    value: unlessNull(rest, layout),
   }
 }
 
-function bytesOf(text: string, { nullMarker }: LineLayout): Buffer | null {
-  return text === nullMarker ? null : Buffer.from(text)
+function unlessNull(text: string, { nullMarker }: LineLayout): string | null {
+  return text === nullMarker ? null : text
 }
 
-function parseHeaders(text: string, lineNumber: number, layout: LineLayout): [string, Buffer | null][] {
+function parseHeaders(text: string, lineNumber: number, layout: LineLayout): [string, string | null][] {
   if (text === layout.nullMarker || text === '') return []
   return text.split(layout.headersSeparator).map(pair => {
     const at = pair.indexOf(layout.headersKeySeparator)
@@ -82,6 +93,6 @@ function parseHeaders(text: string, lineNumber: number, layout: LineLayout): [st
       throw new ToolError(`No header key separator found in pair '${pair}' on line number ${lineNumber}`)
     }
     const value = pair.slice(at + layout.headersKeySeparator.length)
-    return [pair.slice(0, at), bytesOf(value, layout)]
+    return [pair.slice(0, at), unlessNull(value, layout)]
   })
 }

@@ -1,4 +1,4 @@
-import { type Job, JobQueue } from '@vivarium/kafka-client'
+import { JobQueue } from '@vivarium/kafka-client'
 import type { CommandIo } from '../../../io.ts'
 import {
   clientProperties,
@@ -9,7 +9,12 @@ import {
 import { type CommonOption, ignoredOption, type Options, UsageError } from '../../../tool/options.ts'
 import { tool } from '../../../tool/tool.ts'
 import { Printing } from '../kafka-console-consumer/printing.ts'
-import { formatterProperties, jsonPrinter, RecordPrinter } from '../kafka-console-consumer/record-printer.ts'
+import {
+  formatterProperties,
+  jsonPrinter,
+  type Printer,
+  RecordPrinter,
+} from '../kafka-console-consumer/record-printer.ts'
 
 const spec = {
   name: 'kafka-console-share-consumer',
@@ -51,6 +56,16 @@ const spec = {
   },
   short: {
     name: 'vivarium take',
+    everydayOptions: [
+      'bootstrap-server',
+      'command-config',
+      'group',
+      'reject',
+      'release',
+      'max-messages',
+      'timeout-ms',
+      'formatter-property',
+    ],
     examples: [
       'vivarium take uploads',
       'vivarium take uploads --group thumbnails --max-messages 1',
@@ -101,10 +116,12 @@ export const run = tool<Name>(spec, async (options, io, out) => {
   try {
     for await (const job of queue) {
       if (printing.isOver) break
-      const isPrinted = await printing.print(printable(job))
+      const countBefore = printing.count
+      await printing.print([job])
       // A record is acknowledged only after it has been written to the output.
       await printing.flush()
-      if (isPrinted) job[verdict]()
+      if (printing.isOutputClosed) break
+      if (printing.count > countBefore) job[verdict]()
       else job.reject()
     }
   } finally {
@@ -112,13 +129,7 @@ export const run = tool<Name>(spec, async (options, io, out) => {
   }
 })
 
-function printable(job: Job) {
-  const { topic, partition, offset, key, value, headers, deliveries, timestampType, timestampMs } = job
-  const timestamp = `${timestampType}:${timestampMs}`
-  return { topic, partition, offset, key, value, headers, deliveries, timestamp }
-}
-
-async function printerOf(options: Given, io: CommandIo): Promise<Pick<RecordPrinter, 'print'>> {
+async function printerOf(options: Given, io: CommandIo): Promise<Printer> {
   const words = [...options.values('formatter-property'), ...options.values('property')]
   const formatting = await layoutProperties(options.value('formatter-config'), words)
   warnOfUnused(formatting, formatterProperties, io)

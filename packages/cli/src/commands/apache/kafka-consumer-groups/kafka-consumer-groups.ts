@@ -1,8 +1,8 @@
 import { applyReset, planReset, type ResetTarget } from '@vivarium/jobs/internal'
 import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
-import { decodeText } from '@vivarium/platform'
 import { readAhead, splitList } from '@vivarium/platform/internal/base'
+import { decodeInput } from '../../../input-encoding.ts'
 import type { CommandIo } from '../../../io.ts'
 import { withCluster } from '../../../kafka-tools/client-properties.ts'
 import { groupGrammar } from '../../../kafka-tools/group-grammar.ts'
@@ -65,6 +65,17 @@ const spec = {
     notes:
       'Without --execute, a reset only shows the new offsets. Without --topic, it covers all topics of the group.',
     name: 'vivarium groups',
+    everydayOptions: [
+      'bootstrap-server',
+      'command-config',
+      'all-groups',
+      'members',
+      'state',
+      'to-offset',
+      'shift-by',
+      'dry-run',
+      'execute',
+    ],
     examples: [
       'vivarium groups list --wide          # with the lag of each group',
       'vivarium groups describe billing',
@@ -210,7 +221,7 @@ const handlers: Record<
       io.stderr.write('WARN: No action will be performed as the --execute option is missing.\n')
     const groups = await groupIds(cluster, options)
     const file = options.value('from-file')
-    const fromFile = file === null ? null : parseCsv(decodeText(await readNamedFile(file)), groups)
+    const fromFile = file === null ? null : parseCsv(decodeInput(await readNamedFile(file)), groups)
     // Fails for a topic or partition that does not exist, before any group is changed.
     const byTopic = Map.groupBy([...(fromFile?.values() ?? [])].flat(), ({ topic }) => topic)
     await namedPartitions(

@@ -1,6 +1,6 @@
 import { isSystemTopic } from '@vivarium/monitor/internal/system-topics'
 import { counted, splitList } from '@vivarium/platform/internal/base'
-import { topicFilter } from '../../../kafka-tools/topic-names.ts'
+import { topicFilter, withLiteralNames } from '../../../kafka-tools/topic-names.ts'
 import type { Options } from '../../../tool/options.ts'
 import type { Output } from '../../../tool/output.ts'
 import { suggestion } from '../../../tool/suggestion.ts'
@@ -10,17 +10,14 @@ import { ToolError } from '../../../tool/tool.ts'
  * Resolves the names and patterns of `vivarium topics`. Throws a ToolError if one of them matches nothing, so
  * that a command with a typo changes no topic.
  *
- * A change selects less than Apache's tool does. The name of an existing topic means only that topic, although
+ * A change selects less than Apache's tool does. A plain name means only that topic, although
  * its dots would match any character. A pattern skips the system topics, unless `--internal` is given.
  */
 export function selectTopics(options: Options, all: readonly string[], out: Output): string[] {
   const isChange = !options.has('describe')
   const selected = options.values('topic').flatMap(word => {
-    if (isChange && all.includes(word)) return [word]
     const named = splitList(word, /[,|]/)
-    const matching = all
-      .filter(topicFilter(word, false))
-      .filter(name => !(isChange && isLookalike(name, named)))
+    const matching = all.filter(topicFilter(isChange ? withLiteralNames(word) : word, false))
     const isProtected = (name: string) =>
       isChange && !options.has('internal') && isSystemTopic(name) && !named.includes(name)
     const skipped = matching.filter(isProtected)
@@ -37,14 +34,4 @@ export function selectTopics(options: Options, all: readonly string[], out: Outp
     )
   })
   return [...new Set(selected)].sort()
-}
-
-/**
- * Whether a topic differs from one in a list of plain names only in its separators, as `a-b` does from `a.b`.
- * Without this check, repeating `topics delete a.b` would delete `a-b`.
- */
-function isLookalike(name: string, named: readonly string[]): boolean {
-  if (named.includes(name) || named.some(word => /[^\w.-]/.test(word))) return false
-  const withDots = (word: string) => word.replace(/[_-]/g, '.')
-  return named.map(withDots).includes(withDots(name))
 }

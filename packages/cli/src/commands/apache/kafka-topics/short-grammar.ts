@@ -40,6 +40,15 @@ export const short: ShortSpec = {
     wide: { synonyms: ['size'], about: 'List records and sizes, also outside a terminal.' },
     throttle: { ...takesRate, about: 'Limit the copying for a higher replication factor.' },
   },
+  everydayOptions: [
+    'bootstrap-server',
+    'command-config',
+    'delete-config',
+    'if-not-exists',
+    'internal',
+    'under-replicated-partitions',
+    'dry-run',
+  ],
   examples: [
     'vivarium topics list --wide                     # with record counts and sizes',
     'vivarium topics create orders payments -p 3 -r 2',

@@ -1,6 +1,7 @@
 import { createReadStream, existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline/promises'
+import { fileMode } from '@vivarium/platform/internal/base'
 import { adler32 } from '@vivarium/zookeeper-server/files'
 import type { CommandIo } from '../../../io.ts'
 import { UsageError } from '../../../tool/options.ts'
@@ -106,7 +107,7 @@ class Fixer {
 
   async finish(): Promise<string> {
     const header = (await readFile(this.#source)).subarray(0, 16)
-    await writeFile(this.#target, Buffer.concat([header, ...this.#parts]))
+    await writeFile(this.#target, Buffer.concat([header, ...this.#parts]), { mode: fileMode })
     return `Recovery file ${this.#target} has been written with ${this.#fixedCount} fixed CRC error(s)\n`
   }
 }
@@ -128,7 +129,7 @@ async function chop(file: string, zxidText: string, out: Output): Promise<number
   }
   if (!isFound) throw new ToolError(`zxid ${zxidText} not found in ${file}`)
   const target = `${file}.chopped${zxid}`
-  await writeFile(target, createReadStream(file, { end: end - 1 }))
+  await writeFile(target, createReadStream(file, { end: end - 1 }), { mode: fileMode })
   out.result({ file: target, count }, `Chopping at ${zxid.toString(16)} new log has ${count} records\n`)
   return 0
 }

@@ -11,6 +11,14 @@ import {
 } from './planned.ts'
 import { overriding } from './settings-text.ts'
 
+/** Brokers start side by side, and a topic must not get fewer replicas because it was created early. */
+const threeReplicas = {
+  'default.replication.factor': '3',
+  'offsets.topic.replication.factor': '3',
+  'transaction.state.log.replication.factor': '3',
+  'min.insync.replicas': '2',
+}
+
 /** These brokers need no copy of their logs, which go to files anyway. */
 const logCopyKey = 'vivarium.text.log.copy.enable'
 
@@ -19,8 +27,6 @@ export function planBrokers(options: UpOptions, base: string, zookeeperConnect: 
   const { host, protection } = options
   const processes: PlannedProcess[] = []
   const files = new Map<string, string>()
-  const replicas = String(Math.min(3, options.brokers))
-  const minInSync = options.brokers >= 3 ? '2' : '1'
   for (let id = 0; id < options.brokers; id++) {
     const name = `broker-${id}`
     const port = options.kafkaPort + id
@@ -35,11 +41,7 @@ export function planBrokers(options: UpOptions, base: string, zookeeperConnect: 
       'vivarium.http.host': host,
       'vivarium.http.port': String(metricsPort),
       'zookeeper.connect': zookeeperConnect,
-      'default.replication.factor': replicas,
-      'offsets.topic.replication.factor': replicas,
-      'transaction.state.log.replication.factor': replicas,
-      'transaction.state.log.min.isr': minInSync,
-      'min.insync.replicas': minInSync,
+      ...(options.brokers >= 3 && threeReplicas),
     }
     files.set(configFile, overriding(base, settings, [logCopyKey]))
     processes.push({

@@ -83,7 +83,6 @@ export function protectedSettings(
     secureClientPort: String(port),
     secureClientPortAddress: host,
     sslQuorum: 'true',
-    'ssl.quorum.clientHostnameVerification': 'true',
     'admin.forceHttps': 'true',
     'admin.needClientAuth': 'true',
     ...stores('ssl'),

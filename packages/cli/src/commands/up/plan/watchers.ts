@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { adminSecurity, superUsers } from '@vivarium/broker/protected-cluster'
 import { formatAddress } from '@vivarium/platform'
+import { isLoopback } from '@vivarium/platform/internal/base'
 import { typed } from '../../../installation.ts'
 import { receiverAt } from '../../../webhook.ts'
 import { ownCertificates } from '../protection.ts'
@@ -71,6 +72,7 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
     readOnly: options.readOnly,
     restartCommand: `${typed.vivarium} restart {name}${dataFlag(options.dataDirectory)}`,
     formatsDirectory: at('formats'),
+    ...(watched.servers.length > 0 && { znodeHistory: { dataDir: at(watched.servers[0]!.name) } }),
     tokenFile: dashboardToken(options),
     asksForToken: asksForToken(options),
     ...(options.asksForNames && {
@@ -85,11 +87,12 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
 /**
  * Whether the dashboard requires its access token. If users log in with their own names, no token is
  * required. Otherwise, the token is required if the cluster is secure or if other machines can reach the
- * dashboard.
+ * dashboard, also through a proxy.
  */
-export function asksForToken({ protection, host, asksForNames }: UpOptions): boolean {
+export function asksForToken({ protection, host, publicUrl, asksForNames }: UpOptions): boolean {
   if (asksForNames) return false
-  return protection !== null || !/^(localhost|127(\.\d+){3}|::1)$/.test(host)
+  const hosts = publicUrl == null ? [host] : [host, new URL(publicUrl).hostname]
+  return protection !== null || !hosts.every(isLoopback)
 }
 
 /** Returns the path of the file with that token. */

@@ -55,7 +55,8 @@ function ChangeConfig({ id, config }: { id: number; config: BrokerConfig }) {
   const [value, setValue] = useState(current ?? '')
   const [isClusterWide, setClusterWide] = useState(source === 'cluster')
   // Brokers do not reveal a secret, so its field starts empty, and must not remove it by accident.
-  const isReady = !isSecret || value !== ''
+  const isChanged = value !== (current ?? '') || isClusterWide !== (source === 'cluster')
+  const isReady = isChanged && (!isSecret || value !== '')
   const scope = isClusterWide ? 'all brokers' : `broker-${id}`
   return (
     <Dialog

@@ -4,6 +4,7 @@ import { type Asked, api, ask } from '../../client.ts'
 import { Charts, ChartsHeading, chartsOver, needsMetrics, useSeries } from '../../components/charts.tsx'
 import { RowLink, Table } from '../../components/table.tsx'
 import { availability, byteRate, bytes, count, ms, rate } from '../../format.ts'
+import { lagLines } from '../../lag-lines.ts'
 import { readsMetrics } from '../../live.ts'
 
 const withoutSizes =
@@ -50,15 +51,10 @@ export function ClusterCharts({ asked, isBare = false }: { asked: Asked<ClusterS
           chart('Availability', availability, { canary: asked.value.availability.values })}
         {brokers.some(broker => broker.values.canaryMs.some(value => value !== null)) &&
           chart('End-to-end latency', ms, each('canaryMs'), { concerns: alertsOf(['CanarySlow']) })}
-        {chart(
-          'Consumer lag',
-          count,
-          { 'all groups': values?.lag },
-          {
-            concerns: alertsOf(lagRules),
-            whenMissing: 'No data. The monitor has not sampled the consumer groups in that time.',
-          },
-        )}
+        {chart('Consumer lag', count, lagLines('all groups', values?.lag, values?.unknownLag), {
+          concerns: alertsOf(lagRules),
+          whenMissing: 'No data. The monitor could not sample all consumer groups in that time.',
+        })}
         {isMeasured &&
           chart(
             'Bytes in and out',

@@ -9,12 +9,14 @@ import type {
 } from '../../../api/moves.ts'
 import { type Asked, api, ask, useAnswer } from '../../client.ts'
 import { Dialog, DialogButton } from '../../components/dialog.tsx'
-import { InputField, ParamSelect } from '../../components/inputs.tsx'
+import { ParamSelect } from '../../components/inputs.tsx'
 import { Empty, Problem, RequestState } from '../../components/page.tsx'
 import { Table } from '../../components/table.tsx'
 import { byteRate, bytes, count, counted, partitionName, span } from '../../format.ts'
 import { live, may } from '../../live.ts'
 import { param } from '../../location.ts'
+import { Drain } from './drain.tsx'
+import { LimitField, limitIn } from './throttle.tsx'
 
 const shownMoves = 200
 const planEveryMs = 10_000
@@ -101,6 +103,7 @@ function Progress({
           ['Copied', progressOf],
         ]}
       />
+      {moves.length > shownMoves ? <p class="soft">and {count(moves.length - shownMoves)} more</p> : null}
     </>
   )
 }
@@ -139,7 +142,7 @@ function usePlan(isMoving: boolean): Asked<MovePlan | null> {
   return useAnswer(`plan ${goal} ${isMoving}`, load, planEveryMs)
 }
 
-function Planning({ value: plan, error }: Asked<MovePlan | null>) {
+function Planning({ value: plan, error, isMissing }: Asked<MovePlan | null>) {
   const goal = param('goal', 'size')
   const brokers = live.value?.brokers?.brokers.map(({ id }) => id) ?? []
   const isEmptying = goal.startsWith('broker-')
@@ -157,17 +160,20 @@ function Planning({ value: plan, error }: Asked<MovePlan | null>) {
           ]}
         />
       </div>
-      <Problem text={error} />
+      {isMissing && isEmptying ? (
+        <Empty text={`${goal} is not running and has no replicas. It can be removed.`} />
+      ) : (
+        <Problem text={error} />
+      )}
       {plan === null && error === null ? <p class="soft">Planning …</p> : null}
-      {plan === null ? null : <Plan plan={plan} emptied={isEmptying ? goal : null} />}
+      {plan === null ? null : <Plan plan={plan} emptied={Number(goal.slice('broker-'.length))} />}
     </>
   )
 }
 
-function Plan({ plan, emptied }: { plan: MovePlan; emptied: string | null }) {
-  const { moves, brokers, hasMore } = plan
+function Plan({ plan, emptied }: { plan: MovePlan; emptied: number }) {
+  const { moves, brokers, hasMore, drain } = plan
   const hasTraffic = brokers.some(({ before }) => before.bytesPerSecond !== null)
-  const stay = brokers.find(({ id }) => `broker-${id}` === emptied)?.after.replicas ?? 0
   return (
     <>
       {moves.length > 0 ? (
@@ -176,23 +182,11 @@ function Plan({ plan, emptied }: { plan: MovePlan; emptied: string | null }) {
           copied.
           {hasMore ? ' More are worth reassigning afterwards.' : ''} Nothing has been changed yet.
         </p>
-      ) : (
-        <Empty>
-          <p>
-            {emptied === null
-              ? 'The brokers are balanced: no reassignment is worth its traffic.'
-              : stay === 0
-                ? `${emptied} has no replicas. It can be removed.`
-                : `${counted(stay, 'replica')} cannot leave ${emptied}: every other broker has one of the same partition. Add a broker first.`}
-          </p>
-        </Empty>
-      )}
-      {moves.length > 0 && !hasMore && stay > 0 ? (
-        <Problem
-          text={`${counted(stay, 'replica')} would stay: every other broker has one of the same partition. Add a broker first.`}
-        />
+      ) : drain === undefined ? (
+        <Empty text="The brokers are balanced: no reassignment is worth its traffic." />
       ) : null}
-      {!may('administer') || moves.length === 0 ? null : (
+      {drain === undefined ? null : <Drain id={emptied} plan={plan} drain={drain} />}
+      {!may('administer') || moves.length === 0 || drain?.obstacle === null ? null : (
         <div class="below">
           <DialogButton
             text={`Reassign ${counted(moves.length, 'partition')} …`}
@@ -276,7 +270,7 @@ function ChangeLimit({ limit }: { limit: number | null }) {
     <Dialog
       title="Replication throttle"
       action="Change"
-      isReady={next !== undefined}
+      isReady={next !== undefined && next !== limit}
       run={async () => {
         await ask(api.moves.limit.$put({ json: { limit: next ?? null } }))
         return next === null ? 'Replication is not throttled' : 'The throttle is changed'
@@ -285,25 +279,6 @@ function ChangeLimit({ limit }: { limit: number | null }) {
       <LimitField typed={typed} onInput={setTyped} />
     </Dialog>
   )
-}
-
-export function LimitField({ typed, onInput }: { typed: string; onInput(text: string): void }) {
-  return (
-    <InputField
-      label="Throttle in MB/s"
-      hint="Per broker; leave empty for none. It is removed when the reassignment ends."
-      inputMode="decimal"
-      value={typed}
-      onInput={onInput}
-    />
-  )
-}
-
-/** Bytes/s; null without a limit, undefined while the input is not a positive number. */
-export function limitIn(typed: string): number | null | undefined {
-  if (typed.trim() === '') return null
-  const value = Math.round(Number(typed) * 1e6)
-  return value >= 1_000 ? value : undefined
 }
 
 function CancelMoves() {
@@ -319,7 +294,7 @@ function CancelMoves() {
     >
       <p>
         The partitions stay on their old brokers. What was copied so far is deleted. A running rebalance or
-        drain ends too.
+        drain ends too, but a broker that was being drained gets no new replicas until you undo its drain.
       </p>
     </Dialog>
   )

@@ -1,5 +1,5 @@
 import type { BrokersView } from '../../../api/live.ts'
-import { Badge } from '../../components/mark.tsx'
+import { SampledBadge } from '../../components/mark.tsx'
 import { Table } from '../../components/table.tsx'
 import { count, span } from '../../format.ts'
 import { isFetching, quorumOf } from '../../quorum-health.ts'
@@ -9,14 +9,15 @@ export function Quorum({ quorum }: { quorum: NonNullable<BrokersView['quorum']> 
   const { state, text, detail } = quorumOf(quorum)
   const { leaderId, voters } = quorum
   const stateOf = (voter: (typeof voters)[number]) => {
-    if (!isFetching(voter)) return <Badge state="bad">no fetch for {span(voter.silentMs)}</Badge>
-    return <Badge state="good">{voter.id === leaderId ? 'leader' : 'follower'}</Badge>
+    if (!isFetching(voter))
+      return <SampledBadge state="bad">no fetch for {span(voter.silentMs)}</SampledBadge>
+    return <SampledBadge state="good">{voter.id === leaderId ? 'leader' : 'follower'}</SampledBadge>
   }
   return (
     <section>
       <h2>Controller quorum</h2>
       <p>
-        <Badge state={state}>{text}</Badge> <span class="soft">{detail}</span>
+        <SampledBadge state={state}>{text}</SampledBadge> <span class="soft">{detail}</span>
       </p>
       {leaderId === null ? null : (
         <Table

@@ -4,7 +4,8 @@ import { api, ask, useAnswer } from '../../client.ts'
 import { Dialog, Field } from '../../components/dialog.tsx'
 import { Problem } from '../../components/page.tsx'
 import { bytes, counted } from '../../format.ts'
-import { LimitField, limitIn, sizeOf } from './moves.tsx'
+import { sizeOf } from './moves.tsx'
+import { LimitField, limitIn } from './throttle.tsx'
 
 const shownMoves = 50
 

@@ -6,6 +6,8 @@ import { InputField, SelectField } from '../../components/inputs.tsx'
 import { Table } from '../../components/table.tsx'
 import { count, counted } from '../../format.ts'
 import { go } from '../../location.ts'
+import { instantOf } from '../../records/time-zones.ts'
+import { zone } from '../../records/view.ts'
 
 const targets = [
   ['earliest', 'Earliest'],
@@ -90,7 +92,8 @@ export function ResetOffsets({ group }: { group: GroupDetails }) {
       />
       {!needsNumber ? null : (
         <InputField
-          label={to === 'time' ? 'Time' : 'Number'}
+          label={to === 'time' ? `Time, in ${zone()}` : 'Number'}
+          step={1}
           type={to === 'time' ? 'datetime-local' : 'number'}
           value={typed}
           onInput={setTyped}
@@ -107,7 +110,8 @@ export function ResetOffsets({ group }: { group: GroupDetails }) {
 
 /** null while the input is not valid: an empty time must not mean 1970, which selects the first record. */
 function numberIn(typed: string, to: OffsetReset['to']): number | null {
-  const value = typed.trim() === '' ? Number.NaN : to === 'time' ? Date.parse(typed) : Number(typed)
+  if (to === 'time') return instantOf(typed, zone())
+  const value = typed.trim() === '' ? Number.NaN : Number(typed)
   return Number.isFinite(value) ? Math.trunc(value) : null
 }
 
@@ -116,9 +120,14 @@ function Preview({ moves }: { moves: readonly OffsetMove[] }) {
     moves.reduce((total, { from, to }) => total + Math.max(0, pick(to - (from ?? to))), 0)
   const again = sum(by => -by)
   const skipped = sum(by => by)
+  const uncommitted = moves.filter(({ from }) => from === null)
+  const passed = uncommitted.reduce((total, { to, start = to }) => total + to - start, 0)
   const effects = [
     again > 0 ? `${counted(again, 'record')} will be consumed again` : '',
     skipped > 0 ? `${counted(skipped, 'record')} will be skipped` : '',
+    uncommitted.length === 0
+      ? ''
+      : `${counted(uncommitted.length, 'partition')} without a committed offset will get one${passed === 0 ? '' : `, which skips up to ${counted(passed, 'record')}`}`,
   ].filter(text => text !== '')
   return (
     <>

@@ -40,10 +40,9 @@ export function Jobs({ group: { look, givenUp } }: { group: GroupDetails }) {
 }
 
 function GivenUp({ mostAttempts, topic, letters }: GivenUpJobs) {
-  const often = mostAttempts === null ? 'too often' : `${mostAttempts} times`
   return (
     <p>
-      Jobs that are rejected, or fail {often},{' '}
+      Jobs that are rejected{mostAttempts === null ? ' ' : `, or fail ${mostAttempts} times, `}
       {topic === null ? (
         <>
           are dropped. To keep them, set <code>errors.deadletterqueue.topic.name</code> for the group.

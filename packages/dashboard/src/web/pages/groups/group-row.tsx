@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact'
 import type { GroupLook } from '../../../api/groups.ts'
 import { StatusBadge } from '../../components/group-status.tsx'
 import { NameLink } from '../../components/table.tsx'
-import { count } from '../../format.ts'
+import { count, countAtLeast } from '../../format.ts'
 
 /**
  * A consumer group in a table: its name, status and lag, the cells in `children`, and the number of its
@@ -12,9 +12,10 @@ export function GroupRow(props: {
   id: string
   look: GroupLook | null
   lag: number | null | undefined
+  isPartial: boolean | undefined
   children?: ComponentChildren
 }) {
-  const { id, look, lag, children } = props
+  const { id, look, lag, isPartial, children } = props
   return (
     <tr>
       <th scope="row">
@@ -23,7 +24,7 @@ export function GroupRow(props: {
       <td>
         <StatusBadge look={look} />
       </td>
-      <td class="number">{count(lag)}</td>
+      <td class="number">{countAtLeast(lag, isPartial)}</td>
       {children}
       <td class="number column-members">{count(look?.members)}</td>
     </tr>

@@ -9,9 +9,9 @@ import { Lines } from '../../components/lines.tsx'
 import { LongName, ShortenedName } from '../../components/long-name.tsx'
 import { Empty, Figures, PageHead, Problem, RequestState, Scroll } from '../../components/page.tsx'
 import { Table } from '../../components/table.tsx'
-import { count, rate, span } from '../../format.ts'
+import { count, countAtLeast, rate, span } from '../../format.ts'
 import {
-  lagOf,
+  isPartial,
   readBy,
   reasonsOf,
   slowestMember,
@@ -19,6 +19,7 @@ import {
   subscribedOf,
   sumOf,
 } from '../../group-reasons.ts'
+import { lagLines } from '../../lag-lines.ts'
 import { may, nowMs } from '../../live.ts'
 import { href } from '../../location.ts'
 import { range } from '../../range.ts'
@@ -30,13 +31,21 @@ const pastEveryMs = 30_000
 
 /** One consumer group: its committed offset and its consumer in each partition. */
 export function Group({ id }: { id: string }) {
-  const { value: group, error } = useAnswer(id, () => ask(api.groups[':id'].$get({ param: { id } })), 3_000)
+  const {
+    value: group,
+    error,
+    isMissing,
+  } = useAnswer(id, () => ask(api.groups[':id'].$get({ param: { id } })), 3_000)
   return (
     <>
       <PageHead
         title={id || '(empty id)'}
         crumbs={[{ text: 'Consumer groups', href: '/groups' }]}
-        about={group === null ? undefined : <StatusBadge look={group.look} />}
+        about={
+          group === null ? undefined : (
+            <StatusBadge look={group.look} isOld={subscribedOf(group).some(({ end }) => end === null)} />
+          )
+        }
       >
         {!may('write') || group === null ? null : (
           <>
@@ -50,7 +59,16 @@ export function Group({ id }: { id: string }) {
           </>
         )}
       </PageHead>
-      <RequestState value={group} error={error} />
+      {isMissing ? (
+        <Empty>
+          <p>
+            There is no such group. It may have been deleted, or its offsets have expired.{' '}
+            <a href="/groups">See all groups</a>
+          </p>
+        </Empty>
+      ) : (
+        <RequestState value={group} error={error} />
+      )}
       {group === null ? null : <Unsubscribed group={group} />}
       {group === null ? null : <Reasons group={group} />}
       {group?.isQueue ? <Jobs group={group} /> : null}
@@ -95,8 +113,8 @@ function Reasons({ group }: { group: GroupDetails }) {
     <>
       <Figures
         figures={{
-          Lag: count(look?.lag ?? sumOf(subscribedOf(group))),
-          'Time lag': timeLagOf(look),
+          Lag: countAtLeast(look?.lag ?? sumOf(subscribedOf(group)), isPartial(subscribedOf(group))),
+          'Time lag': !look?.lag && isPartial(subscribedOf(group)) ? '–' : timeLagOf(look),
           Trend: <LagTrend look={look} />,
           'Catches up': catchUpOf(look),
           Members: count(group.members.length),
@@ -123,6 +141,11 @@ export function GroupCharts({ id, value: past, error }: Asked<PastGroup> & { id:
   const bounds = range.value?.bounds() ?? lastHour()
   const points = past?.points ?? []
   const seconds = points.map(({ ts }) => ts / 1000)
+  const lags = lagLines(
+    'lag',
+    points.map(({ lag }) => lag),
+    points.map(({ unknownLag }) => unknownLag),
+  )
   const shown = [Number(bounds.from) / 1000, Number(bounds.to) / 1000] as const
   return (
     <>
@@ -146,8 +169,8 @@ export function GroupCharts({ id, value: past, error }: Asked<PastGroup> & { id:
           />
           <Lines
             title="Lag"
-            names={['lag']}
-            data={past && [seconds, points.map(({ lag }) => lag)]}
+            names={Object.keys(lags)}
+            data={past && [seconds, ...Object.values(lags).map(line => [...line])]}
             format={count}
             concerns={alertsOf(lagRules, id)}
             bounds={shown}
@@ -164,7 +187,7 @@ function lastHour(): { from: string; to: string } {
 }
 
 function Details({ group }: { group: GroupDetails }) {
-  const most = Math.max(1, ...group.partitions.map(partition => lagOf(partition) ?? 0))
+  const most = Math.max(1, ...group.partitions.map(partition => partition.lag ?? 0))
   const slowest = slowestMember(group)
   const clientOf = ({ id, clientId }: GroupMemberView) => (
     <>
@@ -199,15 +222,14 @@ function Details({ group }: { group: GroupDetails }) {
             </thead>
             <tbody>
               {group.partitions.map(position => {
-                const { topic, partition, committed, end, reader, oldestMs } = position
-                const lag = lagOf(position)
+                const { topic, partition, committed, end, reader, oldestMs, lag, unknown } = position
                 return (
                   <tr key={`${topic}-${partition}`}>
                     <th scope="row">
                       <a
                         href={
                           lag
-                            ? recordHref(position, committed!)
+                            ? recordHref(position, position.position!)
                             : href(['topics', topic], { partition: String(partition) })
                         }
                       >
@@ -225,14 +247,14 @@ function Details({ group }: { group: GroupDetails }) {
                     </td>
                     <td class="number">{count(committed)}</td>
                     <td class="number wide">{count(end)}</td>
-                    <td class="number">{count(lag)}</td>
+                    <td class="number">{countAtLeast(lag, unknown !== 0)}</td>
                     <td class="number wide">{oldestMs === null ? '–' : span(nowMs.value - oldestMs)}</td>
                     <td class="wide">
                       <div class="bar" style={{ width: `${((lag ?? 0) / most) * 100}%` }} />
                     </td>
                     {!maySkip ? null : (
                       <td class="number">
-                        {!lag ? null : (
+                        {!lag || committed === null ? null : (
                           <DialogButton
                             text="Skip …"
                             class="quiet"
@@ -261,7 +283,12 @@ function Details({ group }: { group: GroupDetails }) {
           columns={[
             ['Client', clientOf],
             ['Host', row => row.host, 'mono wide'],
-            ['Lag', row => count(sumOf(readBy(group, row.partitions))), 'number'],
+            [
+              'Lag',
+              row =>
+                countAtLeast(sumOf(readBy(group, row.partitions)), isPartial(readBy(group, row.partitions))),
+              'number',
+            ],
             [
               'Partitions',
               row =>

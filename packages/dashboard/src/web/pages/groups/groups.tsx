@@ -54,7 +54,7 @@ export function Groups() {
             onPage={setPage}
             onError={setProblem}
             render={({ id, look, topics = [] }) => (
-              <GroupRow key={id} id={id} look={look} lag={look?.lag}>
+              <GroupRow key={id} id={id} look={look} lag={look?.lag} isPartial={look?.unknown !== undefined}>
                 <td class="number wide">{timeLagOf(look)}</td>
                 <td class="number wide">
                   <LagTrend look={look} />

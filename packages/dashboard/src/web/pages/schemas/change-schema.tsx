@@ -37,7 +37,11 @@ export function ChangeSchema({ subject, newest }: { subject: string; newest: Sch
       action="Register"
       isReady={isAllowed && text !== newest.text}
       run={async () => {
-        const { id } = await ask(api.schemas[':subject'].$post({ param, json }))
+        const { id, isUnchanged } = await ask(api.schemas[':subject'].$post({ param, json }))
+        if (isUnchanged)
+          throw new Error(
+            'Nothing was registered, because this schema differs from the latest version only in its layout.',
+          )
         return `The schema has the id ${id}`
       }}
     >

@@ -67,6 +67,7 @@ export function SetCompatibility({ subject, current }: { subject: string; curren
     <Dialog
       title={`Compatibility of ${subject}`}
       action="Save"
+      isReady={level !== current}
       run={async () => {
         await ask(api.schemas[':subject'].$patch({ param: { subject }, json: { level } }))
         return `The compatibility of ${subject} is ${level}`

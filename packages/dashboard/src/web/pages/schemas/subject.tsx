@@ -1,7 +1,7 @@
-import { diffLines } from 'diff'
 import type { SchemaVersion } from '../../../api/schemas.ts'
 import { api, ask, useAnswer } from '../../client.ts'
 import { DialogButton } from '../../components/dialog.tsx'
+import { Differences } from '../../components/differences.tsx'
 import { Select } from '../../components/inputs.tsx'
 import { PageHead, RequestState } from '../../components/page.tsx'
 import { counted } from '../../format.ts'
@@ -30,7 +30,9 @@ export function Subject({ name }: { name: string }) {
         title={name}
         crumbs={[{ text: 'Schemas', href: '/schemas' }]}
         about={
-          value === null ? undefined : `${counted(versions.length, 'version')}, compatibility ${value.level}`
+          value === null
+            ? undefined
+            : `${counted(value.total, 'version')}${value.total > versions.length ? `, of which the newest ${versions.length} are shown` : ''}, compatibility ${value.level}`
         }
       >
         {value === null ? null : (
@@ -71,7 +73,7 @@ export function Subject({ name }: { name: string }) {
             </label>
           </div>
           <Uses schema={shown} />
-          <Differences before={versions[at + 1] ?? null} shown={shown} />
+          <SchemaChanges before={versions[at + 1] ?? null} shown={shown} />
         </>
       )}
     </>
@@ -95,17 +97,11 @@ function Uses({ schema: { references } }: { schema: SchemaVersion }) {
   )
 }
 
-function Differences({ before, shown }: { before: SchemaVersion | null; shown: SchemaVersion }) {
-  const parts = diffLines((before ?? shown).text, shown.text)
+function SchemaChanges({ before, shown }: { before: SchemaVersion | null; shown: SchemaVersion }) {
   return (
     <>
       <h2>{before === null ? 'Schema' : `Changes since version ${before.version}`}</h2>
-      <pre class="content differences">
-        {parts.map(({ value, added, removed }, index) => {
-          const Tag = added ? 'ins' : removed ? 'del' : 'span'
-          return <Tag key={`${index} ${value}`}>{value}</Tag>
-        })}
-      </pre>
+      <Differences before={(before ?? shown).text} after={shown.text} />
     </>
   )
 }

@@ -11,6 +11,27 @@ export function useDeletedTopics(): Asked<DeletedTopics> {
   return useAnswer('deleted topics', () => ask(api['deleted-topics'].$get()), 5_000)
 }
 
+/** Takes the place of a topic that does not exist, and offers to undelete it. */
+export function MissingTopic({ name }: { name: string }) {
+  const asked = useDeletedTopics()
+  const topics = asked.value?.topics.filter(topic => topic.name === name) ?? []
+  if (topics.length === 0)
+    return (
+      <Empty>
+        <p>
+          There is no topic {name}. It may have been deleted, or its name is misspelt.{' '}
+          <a href="/topics">See all topics</a>
+        </p>
+      </Empty>
+    )
+  return (
+    <>
+      <p>{name} was deleted, but the brokers still keep its records.</p>
+      <DeletedTopicList error={asked.error} value={{ topics, total: topics.length, problem: null }} />
+    </>
+  )
+}
+
 /** The deleted topics that the brokers still keep, each with a button that restores it. */
 export function DeletedTopicList(asked: Asked<DeletedTopics>) {
   const [notices, setNotices] = useState<string[]>([])

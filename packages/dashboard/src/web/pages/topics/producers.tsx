@@ -1,4 +1,5 @@
 import type { ClientProducer, IdempotentProducer } from '../../../api/flow.ts'
+import { maxProducers } from '../../../api/limits.ts'
 import { api, ask, useAnswer } from '../../client.ts'
 import { Empty, Problem, RequestState } from '../../components/page.tsx'
 import { Table } from '../../components/table.tsx'
@@ -94,6 +95,9 @@ function Idempotent({ producers }: { producers: readonly IdempotentProducer[] })
             ],
           ]}
         />
+      )}
+      {producers.length < maxProducers ? null : (
+        <p class="footnote">Only the {maxProducers} most recent are listed.</p>
       )}
     </section>
   )

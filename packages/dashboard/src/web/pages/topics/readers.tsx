@@ -9,11 +9,22 @@ export function Readers({ topic }: { topic: string }) {
     () => ask(api.topics[':name'].groups.$get({ param: { name: topic } })),
     5_000,
   )
+  const { value: groups } = useAnswer(
+    'reachable groups',
+    () => ask(api.lag.$get({ query: { search: '', internal: 'false', from: '0', count: '1' } })),
+    5_000,
+  )
+  const problem = groups?.problem ?? null
   if (readers === null) return <RequestState value={null} error={error} />
-  if (readers.length === 0) return <Empty text="No consumer group reads this topic." />
+  if (readers.length === 0)
+    return problem === null ? (
+      <Empty text="No consumer group reads this topic." />
+    ) : (
+      <Problem text={problem} />
+    )
   return (
     <>
-      <Problem text={error} />
+      <Problem text={error ?? problem} />
       <Scroll label="Consumer groups">
         <table>
           <thead>
@@ -25,8 +36,8 @@ export function Readers({ topic }: { topic: string }) {
             </tr>
           </thead>
           <tbody>
-            {readers.map(({ id, look, lag }) => (
-              <GroupRow key={id} id={id} look={look} lag={lag} />
+            {readers.map(({ id, look, lag, isPartial }) => (
+              <GroupRow key={id} id={id} look={look} lag={lag} isPartial={isPartial} />
             ))}
           </tbody>
         </table>

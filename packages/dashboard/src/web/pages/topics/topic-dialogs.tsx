@@ -87,8 +87,8 @@ export function DeleteTopic({ topic }: { topic: TopicDetails }) {
       }}
     >
       <p>
-        {counted(partitions.length, 'partition')} with {counted(recordsIn(topic), 'record')} will be deleted
-        from all brokers. This cannot be undone, unless the brokers keep deleted topics.
+        {counted(partitions.length, 'partition')} with {recordsIn(topic)} will be deleted from all brokers.
+        This cannot be undone, unless the brokers keep deleted topics.
       </p>
     </Dialog>
   )
@@ -107,15 +107,20 @@ export function EmptyTopic({ topic }: { topic: TopicDetails }) {
       }}
     >
       <p>
-        {counted(recordsIn(topic), 'record')} will be deleted. The topic and its configuration stay, and
-        offsets continue from where they are. This cannot be undone.
+        {recordsIn(topic)} will be deleted. The topic and its configuration stay, and offsets continue from
+        where they are. This cannot be undone.
       </p>
     </Dialog>
   )
 }
 
-function recordsIn({ partitions }: TopicDetails): number {
-  return partitions.reduce((sum, { start, end }) => sum + (end ?? 0) - (start ?? 0), 0)
+function recordsIn({ partitions }: TopicDetails): string {
+  const known = partitions.filter(({ start, end }) => start !== null && end !== null)
+  const records = counted(
+    known.reduce((sum, { start, end }) => sum + end! - start!, 0),
+    'record',
+  )
+  return known.length === partitions.length ? records : `${records}, and all those in unavailable partitions,`
 }
 
 export function AddPartitions({ topic }: { topic: TopicDetails }) {
@@ -157,6 +162,7 @@ export function ChangeSetting({ topic, setting }: { topic: string; setting: Topi
     <Dialog
       title={name}
       action="Save"
+      isReady={value !== (setting.value ?? '')}
       run={async () => {
         await change(value === '' ? null : value)
         return value === '' ? `${name} is back to the broker default` : `${name} is ${value}`

@@ -6,6 +6,7 @@ import { bytes, counted } from '../../format.ts'
 import { href } from '../../location.ts'
 import { Records } from '../../records/browser.tsx'
 import { ProduceRecord } from '../../records/produce-record.tsx'
+import { MissingTopic } from './deleted-topics.tsx'
 import { Producers } from './producers.tsx'
 import { Readers } from './readers.tsx'
 import { TopicCharts } from './topic-charts.tsx'
@@ -15,11 +16,11 @@ import { TopicUsage } from './topic-usage.tsx'
 
 /** One topic: its records, metrics, partitions, producers, groups or configuration. */
 export function Topic({ name, view }: { name: string; view: string }) {
-  const { value: topic, error } = useAnswer(
-    name,
-    () => ask(api.topics[':name'].$get({ param: { name } })),
-    5_000,
-  )
+  const {
+    value: topic,
+    error,
+    isMissing,
+  } = useAnswer(name, () => ask(api.topics[':name'].$get({ param: { name } })), 5_000)
   const tab = (text: string, last: string) => ({
     text,
     href: href(last === '' ? ['topics', name] : ['topics', name, last]),
@@ -30,7 +31,7 @@ export function Topic({ name, view }: { name: string; view: string }) {
     return (
       <>
         <PageHead title={name} crumbs={crumbs} />
-        <Problem text={error} />
+        {isMissing ? <MissingTopic name={name} /> : <Problem text={error} />}
       </>
     )
   return (
@@ -70,10 +71,19 @@ export function Topic({ name, view }: { name: string; view: string }) {
 }
 
 function summaryOf({ partitions }: TopicDetails): string {
-  const records = partitions.reduce((sum, { start, end }) => sum + (end ?? 0) - (start ?? 0), 0)
+  const known = partitions.filter(({ start, end }) => start !== null && end !== null)
+  const records = counted(
+    known.reduce((sum, { start, end }) => sum + end! - start!, 0),
+    'record',
+  )
+  const unavailable = partitions.length - known.length
+  const content =
+    unavailable === 0
+      ? `${records} in ${counted(partitions.length, 'partition')}`
+      : `${unavailable} of ${counted(partitions.length, 'partition')} unavailable${known.length === 0 ? '' : `, ${records} in the rest`}`
   const replicas = partitions[0]?.replicas.length ?? 0
   const size = partitions.every(({ sizeBytes }) => sizeBytes !== null)
     ? `, ${bytes(partitions.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0))}`
     : ''
-  return `${counted(records, 'record')} in ${counted(partitions.length, 'partition')}, replication factor ${replicas}${size}`
+  return `${content}, replication factor ${replicas}${size}`
 }

@@ -1,3 +1,4 @@
+import { maxZnodeAuditEvents } from '../../../api/limits.ts'
 import type { ZnodeChange, ZnodeView } from '../../../api/znodes.ts'
 import { api, ask, useAnswer } from '../../client.ts'
 import { dateTime } from '../../format.ts'
@@ -47,6 +48,9 @@ export function ZnodeChanges({ znode: { path, stat } }: { znode: ZnodeView }) {
               <span class="mono">{change.user.replaceAll(',', ', ')}</span>
             </li>
           ))}
+          {value.changes.length < maxZnodeAuditEvents ? null : (
+            <li class="soft">Only the newest {maxZnodeAuditEvents} events are listed.</li>
+          )}
         </ul>
       )}
     </>

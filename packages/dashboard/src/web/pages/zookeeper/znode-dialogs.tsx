@@ -1,42 +1,100 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ImportResult, ZnodeCopy, ZnodeView } from '../../../api/znodes.ts'
-import { api, ask, useAnswer } from '../../client.ts'
+import { api, ask, Refused, useAnswer } from '../../client.ts'
 import { Dialog, Field } from '../../components/dialog.tsx'
+import { Differences } from '../../components/differences.tsx'
 import { Checkbox, CodeField, TextField } from '../../components/inputs.tsx'
 import { counted } from '../../format.ts'
 import { go, href } from '../../location.ts'
 
+/**
+ * Saves a change of the znode that the user has opened. If another client was faster, `other` becomes the
+ * present znode, or null if it was deleted. The next attempt then replaces that.
+ */
+function useSaving(opened: ZnodeView) {
+  const [other, setOther] = useState<ZnodeView | null | undefined>(undefined)
+  const base = other === undefined ? opened : other
+  const save = async (write: (znode: ZnodeView | null) => Promise<unknown>) => {
+    try {
+      await write(base)
+    } catch (error) {
+      if (!(error instanceof Refused) || ![404, 409].includes(error.status)) throw error
+      const present = await ask(api.znodes.$get({ query: { path: opened.path } })).catch(problem => {
+        if (problem instanceof Refused && problem.status === 404) return null
+        throw problem
+      })
+      setOther(present)
+      const isSame = present?.stat.created === base?.stat.created
+      const event = present === null ? 'deleted' : isSame ? 'changed' : 'created again'
+      throw new Error(
+        `Nothing was saved, because somebody else has ${event} ${opened.path} since you opened it.`,
+      )
+    }
+  }
+  return { other, save }
+}
+
+function textOf({ data }: ZnodeView): string {
+  return data === null ? '' : 'text' in data ? data.text : '(binary data)'
+}
+
+function OtherVersion({ theirs, yours }: { theirs: string; yours: string }) {
+  return (
+    <div>
+      <p>Your version differs from the present one like this:</p>
+      <Differences before={`${theirs}\n`} after={`${yours}\n`} />
+    </div>
+  )
+}
+
 export function EditZnode({ znode }: { znode: ZnodeView }) {
-  const { path, data, stat } = znode
-  const isText = data === null || 'text' in data
-  const [text, setText] = useState(data !== null && 'text' in data ? data.text : '')
+  const { path, data } = znode
+  const [text, setText] = useState(textOf(znode))
+  const { other, save } = useSaving(znode)
+  const obstacle = data !== null && 'base64' in data ? 'binary' : data?.cut === undefined ? null : 'too large'
   return (
     <Dialog
       title={`Edit ${path}`}
-      action="Save"
-      isReady={isText && data?.cut === undefined}
+      action={other === undefined ? 'Save' : other === null ? 'Create it again' : 'Replace their version'}
+      isReady={obstacle === null && text !== textOf(znode)}
       run={async () => {
-        await ask(api.znodes.$put({ json: { path, data: text, version: stat.version } }))
+        await save(base =>
+          base === null
+            ? recreate(znode, text)
+            : ask(
+                api.znodes.$put({
+                  json: { path, data: text, version: base.stat.version, created: base.stat.created },
+                }),
+              ),
+        )
         return `${path} is saved`
       }}
     >
-      {isText ? (
-        <textarea
-          class="mono"
-          rows={14}
-          aria-label="Data"
-          value={text}
-          onInput={event => setText(event.currentTarget.value)}
-        />
+      {obstacle === null ? (
+        <CodeField label="Data" rows={14} value={text} onInput={setText} />
       ) : (
-        <p>The data is binary and cannot be edited as text.</p>
+        <p>The data is {obstacle} and cannot be edited as text.</p>
       )}
-      <p>
-        Clients that watch this znode are told at once. If somebody else has changed it since you opened it,
-        nothing is saved.
-      </p>
+      {other ? (
+        <OtherVersion theirs={textOf(other)} yours={text} />
+      ) : (
+        <p>
+          Clients that watch this znode are told at once. If somebody else has changed it since you opened it,
+          nothing is saved.
+        </p>
+      )}
     </Dialog>
   )
+}
+
+/** Creates a deleted znode with its former ACL, as an import does. */
+async function recreate({ path, acl, stat }: ZnodeView, text: string): Promise<void> {
+  if (acl === null || stat.owner !== null)
+    throw new Error(`${path} was ephemeral, or its ACL is unknown, so the dashboard cannot create it again.`)
+  const { created } = await ask(
+    api.znodes.import.$post({ json: { znodes: [{ path, text, acl }], replaces: false, isPreview: false } }),
+  )
+  if (created === 0) throw new Refused(409, `${path} exists`)
 }
 
 export function CreateZnode({ parent }: { parent: string }) {
@@ -81,17 +139,22 @@ export function DeleteZnode({ path }: { path: string }) {
           : below === 0
             ? 'It has no children.'
             : `It will be deleted with ${counted(below, 'znode')} below it.`}{' '}
-        Programs that rely on them, such as the brokers, may stop working. This cannot be undone.
+        Programs that rely on them, such as the brokers, may stop working. As long as ZooKeeper keeps its
+        transaction logs, the history of {path}, or <code>vivarium zk restore</code>, can bring back the
+        znodes that are not ephemeral.
       </p>
     </Dialog>
   )
 }
 
+function aclTextOf({ acl }: ZnodeView): string {
+  return (acl ?? []).map(({ scheme, id, permissions }) => `${scheme}:${id}:${permissions}`).join('\n')
+}
+
 export function ChangeAcl({ znode }: { znode: ZnodeView }) {
-  const { path, acl, stat } = znode
-  const [text, setText] = useState(
-    (acl ?? []).map(({ scheme, id, permissions }) => `${scheme}:${id}:${permissions}`).join('\n'),
-  )
+  const { path } = znode
+  const [text, setText] = useState(aclTextOf(znode))
+  const { other, save } = useSaving(znode)
   const entries = text.split('\n').filter(line => line.trim() !== '')
   const parsed = entries.flatMap(line => {
     const [, scheme, id, permissions] = /^([a-z0-9]+):(.*):([cdrwa]+)$/.exec(line.trim()) ?? []
@@ -100,10 +163,15 @@ export function ChangeAcl({ znode }: { znode: ZnodeView }) {
   return (
     <Dialog
       title={`Who may use ${path}`}
-      action="Save"
-      isReady={parsed.length > 0 && parsed.length === entries.length}
+      action={other ? 'Replace their version' : 'Save'}
+      isReady={
+        parsed.length > 0 && parsed.length === entries.length && text !== aclTextOf(znode) && other !== null
+      }
       run={async () => {
-        await ask(api.znodes.acl.$put({ json: { path, acl: parsed, aclVersion: stat.aclVersion } }))
+        await save(base => {
+          const { aclVersion, created } = base!.stat
+          return ask(api.znodes.acl.$put({ json: { path, acl: parsed, aclVersion, created } }))
+        })
         return `Permissions of ${path} are saved`
       }}
     >
@@ -114,6 +182,7 @@ export function ChangeAcl({ znode }: { znode: ZnodeView }) {
         value={text}
         onInput={setText}
       />
+      {other ? <OtherVersion theirs={aclTextOf(other)} yours={text} /> : null}
       <p>This holds for this znode alone, not for those below it. You can shut yourself out.</p>
     </Dialog>
   )
@@ -164,6 +233,10 @@ export function ImportZnodes() {
   )
 }
 
-function inWords({ created, replaced, kept }: ImportResult): string {
-  return `${counted(created, 'znode')} new, ${replaced} replaced, ${kept} left as they are`
+function inWords({ created, replaced, kept, withoutAcl }: ImportResult): string {
+  const open =
+    withoutAcl === 0
+      ? ''
+      : `. The file has no ACLs for ${counted(withoutAcl, 'new znode')}, which everybody may read and change`
+  return `${counted(created, 'znode')} new, ${replaced} replaced, ${kept} left as they are${open}`
 }

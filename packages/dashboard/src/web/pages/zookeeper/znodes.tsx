@@ -3,13 +3,14 @@ import { useEffect, useState } from 'preact/hooks'
 import type { ZnodeView } from '../../../api/znodes.ts'
 import { api, ask, changed, listen, useAnswer, useSearch } from '../../client.ts'
 import { ContentBlock } from '../../components/content.tsx'
-import { DialogButton } from '../../components/dialog.tsx'
-import { Fact, Problem, RequestState } from '../../components/page.tsx'
+import { DialogButton, Note, openDialog } from '../../components/dialog.tsx'
+import { Empty, Fact, Problem, RequestState } from '../../components/page.tsx'
 import { bytes, count, counted, dateTime } from '../../format.ts'
 import { may, nowMs } from '../../live.ts'
 import { href, param, setParams } from '../../location.ts'
 import { ZnodeChanges } from './znode-changes.tsx'
 import { ChangeAcl, CreateZnode, DeleteZnode, EditZnode, ImportZnodes } from './znode-dialogs.tsx'
+import { ZnodeHistory } from './znode-history.tsx'
 
 const to = (path: string) => href(['zookeeper', 'tree'], path === '/' ? {} : { path })
 const below = (path: string, name: string) => (path === '/' ? `/${name}` : `${path}/${name}`)
@@ -20,12 +21,24 @@ const below = (path: string, name: string) => (path === '/' ? `/${name}` : `${pa
  */
 export function Znodes() {
   const path = param('path', '/')
-  const { value: znode, error } = useAnswer(path, () => ask(api.znodes.$get({ query: { path } })))
+  const filter = param('search')
+  const {
+    value: znode,
+    error,
+    isMissing,
+  } = useSearch(path, filter, () => ask(api.znodes.$get({ query: { path, filter } })))
   useEffect(() => listen(api.znodes.watch.$url({ query: { path } }), { change: changed }), [path])
   return (
     <>
       <Path path={path} />
-      <RequestState value={znode} error={error} />
+      {isMissing ? (
+        <>
+          <Empty text={`${path} does not exist. If it was deleted, its history can bring it back.`} />
+          <ZnodeHistory path={path} />
+        </>
+      ) : (
+        <RequestState value={znode} error={error} />
+      )}
       {znode === null ? null : (
         <div class="znodes">
           <Children znode={znode} />
@@ -60,9 +73,8 @@ function Path({ path }: { path: string }) {
 }
 
 function Children({ znode }: { znode: ZnodeView }) {
-  const { path, children, stat } = znode
+  const { path, children, found, stat } = znode
   const search = param('search')
-  const shown = children.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
   return (
     <section aria-label="Children">
       <div class="tools">
@@ -81,7 +93,7 @@ function Children({ znode }: { znode: ZnodeView }) {
       ) : (
         <>
           <ul class="children">
-            {shown.map(({ name, children: inside, isEphemeral }) => (
+            {children.map(({ name, children: inside, isEphemeral }) => (
               <li key={name}>
                 <a href={to(below(path, name))} data-row class="mono">
                   {name}
@@ -92,10 +104,10 @@ function Children({ znode }: { znode: ZnodeView }) {
               </li>
             ))}
           </ul>
-          {stat.children === 0 ? <p class="soft">No children</p> : null}
-          {stat.children > children.length ? (
+          {found > 0 ? null : <p class="soft">{stat.children === 0 ? 'No children' : 'No child matches'}</p>}
+          {found > children.length ? (
             <p class="soft">
-              The first {count(children.length)} of {count(stat.children)}
+              The first {count(children.length)} of {count(found)}. Filter to find the others.
             </p>
           ) : null}
         </>
@@ -114,6 +126,9 @@ function Found({ path, text }: { path: string; text: string }) {
         {counted(value.paths.length, 'match').replace('matchs', 'matches')} in{' '}
         {counted(value.looked, 'znode')}
         {value.isComplete ? '' : '; there may be more'}
+        {value.unreadable
+          ? ` below ${counted(value.unreadable, 'znode')} that the dashboard may not read`
+          : ''}
       </p>
       <ul class="children">
         {value.paths.map(found => (
@@ -194,16 +209,32 @@ function Details({ znode }: { znode: ZnodeView }) {
           <DialogButton text="Change …" dialog={<ChangeAcl znode={znode} />} />
         </div>
       )}
+      <ZnodeHistory path={path} />
       <ZnodeChanges znode={znode} />
       <h2>This znode and everything below it</h2>
       <div class="actions">
-        <a class="button" href={api.znodes.export.$url({ query: { path } }).href} download>
+        <button type="button" onClick={() => download(path)}>
           Export
-        </a>
+        </button>
         <DialogButton needs="administer" text="Import …" dialog={<ImportZnodes />} />
       </div>
     </section>
   )
+}
+
+/** Checks the export first, because the browser does not say why a download has failed. */
+async function download(path: string): Promise<void> {
+  try {
+    await ask(api.znodes.export.$get({ query: { path, isPreview: 'true' } }))
+    const url = api.znodes.export.$url({ query: { path } })
+    Object.assign(document.createElement('a'), { href: url.href, download: '' }).click()
+  } catch (error) {
+    openDialog(
+      <Note title={`Export ${path}`}>
+        <Problem text={(error as Error).message} />
+      </Note>,
+    )
+  }
 }
 
 /** Names the client that owns an ephemeral znode, or the first child of a lock or an election. */

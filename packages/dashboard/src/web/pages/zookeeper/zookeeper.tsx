@@ -1,20 +1,23 @@
 import type { ServerView } from '../../../api/live.ts'
-import { includesRole } from '../../../api/users.ts'
+import { isRestricted, mayAdministerAll } from '../../../api/users.ts'
 import { useAlertChanges } from '../../components/alert-history.tsx'
 import { ChartsHeading } from '../../components/charts.tsx'
 import { Elections } from '../../components/elections.tsx'
-import { Badge } from '../../components/mark.tsx'
+import { lazy } from '../../components/lazy.tsx'
+import { SampledBadge } from '../../components/mark.tsx'
 import { Empty, PageHead, Tabs } from '../../components/page.tsx'
 import { Table } from '../../components/table.tsx'
 import { count, dateTime, ms, span } from '../../format.ts'
 import { isRunning, isServing, type State, splitIn, stallIn } from '../../health.ts'
-import { live, me, nowMs, samples } from '../../live.ts'
+import { isStale, live, me, nowMs, samples } from '../../live.ts'
 import { href } from '../../location.ts'
 import { useCharts } from '../../past-charts.ts'
 import { range } from '../../range.ts'
 import { EnsembleCharts } from './ensemble-charts.tsx'
-import { Znodes } from './znodes.tsx'
 import { ZooKeeperClients } from './zookeeper-clients.tsx'
+
+const Znodes = lazy(async () => (await import('./znodes.tsx')).Znodes)
+const maxLeaderChanges = 20
 
 /** The ensemble and its tree. */
 export function ZooKeeper({ view }: { view: string }) {
@@ -28,7 +31,9 @@ export function ZooKeeper({ view }: { view: string }) {
         about={
           isTree
             ? undefined
-            : (stallIn(alerts) ?? splitIn(alerts) ?? quorumInWords(live.value?.servers ?? []))
+            : (stallIn(alerts) ??
+              splitIn(alerts) ??
+              `${isStale.value ? 'Last known: ' : ''}${quorumInWords(live.value?.servers ?? [])}`)
         }
       />
       <Tabs
@@ -40,7 +45,7 @@ export function ZooKeeper({ view }: { view: string }) {
       />
       {!isTree && !isClients ? (
         <Ensemble />
-      ) : includesRole(me.value.role, 'administer') ? (
+      ) : mayAdministerAll(me.value) ? (
         isTree ? (
           <Znodes />
         ) : (
@@ -49,6 +54,7 @@ export function ZooKeeper({ view }: { view: string }) {
       ) : (
         <Empty>
           Only administrators see znodes, which can hold passwords{isTree ? '' : ', and their clients'}.
+          {isRestricted(me.value) ? ' They must not be restricted to some topics or groups.' : null}
         </Empty>
       )}
     </>
@@ -112,11 +118,14 @@ function Ensemble() {
         </Empty>
       ) : (
         <ol class="plain">
-          {changes.slice(0, 20).map(({ id, ts, annotations }) => (
+          {changes.slice(0, maxLeaderChanges).map(({ id, ts, annotations }) => (
             <li key={id}>
               <time class="soft">{dateTime(ts, nowMs.value)}</time> {annotations.summary}
             </li>
           ))}
+          {changes.length > maxLeaderChanges ? (
+            <li class="soft">and {count(changes.length - maxLeaderChanges)} earlier ones</li>
+          ) : null}
         </ol>
       )}
     </>
@@ -139,7 +148,9 @@ function roleOf({ metrics }: ServerView) {
   const forMs = role === 'leader' ? values.leader_uptime : values.uptime
   return (
     <>
-      <Badge state={states[role] ?? 'good'}>{role === 'leader' ? <strong>leader</strong> : role}</Badge>
+      <SampledBadge state={states[role] ?? 'good'}>
+        {role === 'leader' ? <strong>leader</strong> : role}
+      </SampledBadge>
       {forMs === undefined ? null : <span class="soft wide"> for {span(forMs)}</span>}
       {role === 'down' ? <div class="soft">{error}</div> : null}
     </>

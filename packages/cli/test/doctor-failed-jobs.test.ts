@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { startCluster } from '../../testing/src/index.ts'
+import { runCommand } from './run-command.ts'
+
+test('doctor names the failed jobs whose alerts are firing', async () => {
+  await using cluster = await startCluster()
+  const diagnosis = async () => (await runCommand('doctor', [cluster.bootstrapServers.join()])).stdout
+  assert.doesNotMatch(await diagnosis(), /jobs/)
+  const alert = (key: string, rule: string, state: string) => ({
+    key,
+    value: JSON.stringify({ rule, state, annotations: { summary: `about ${key}`, advice: 'look' } }),
+  })
+  await cluster.createTopic('alerts', { partitions: 1 })
+  await cluster.produce('alerts', [
+    alert('a', 'JobsDropped', 'firing'),
+    alert('b', 'NewDeadLetters', 'firing'),
+    alert('c', 'NewDeadLetters', 'firing'),
+    alert('c', 'NewDeadLetters', 'resolved'),
+    'not JSON',
+  ])
+  assert.deepEqual((await diagnosis()).match(/^! jobs: .*/gm), ['! jobs: about a', '! jobs: about b'])
+})

@@ -1,0 +1,11 @@
+// The record browser's search and replay, as the command line uses them. These names may change in any release.
+export { skipReasons } from '../../api/dead-letters.ts'
+export { replayRequest, type SkipReason, type TransferView } from '../../api/records.ts'
+export { RequestError } from '../http.ts'
+export { Decoder } from './decoder.ts'
+export { Filter } from './filter.ts'
+export { Formats } from './formats.ts'
+export { ScannedRecord } from './record.ts'
+export { Records } from './records.ts'
+export { Transfer } from './transfer.ts'
+export { Transfers } from './transfers.ts'
