@@ -187,9 +187,16 @@ function offsetsOf(
     return { errorCode: errorCode.NONE as number, topics }
   }
   const byTopic = new Map<string, ReturnType<typeof describe>[]>()
+  // A transaction's offsets take effect only after its commit was acknowledged. If a partition without an earlier
+  // offset were left out until then, as it is by Apache's broker, the group would seem never to have read it.
+  const unstable = new Set(mayBeUnstable ? offsets.unstableKeys(groupId) : [])
+  for (const key of unstable) {
+    const { topic, partition } = splitPartition(key)
+    pushTo(byTopic, topic, describe(partition, key, undefined))
+  }
   for (const [key, commit] of stored) {
     const { topic, partition } = splitPartition(key)
-    if (applies(commit, topic)) pushTo(byTopic, topic, describe(partition, key, commit))
+    if (!unstable.has(key) && applies(commit, topic)) pushTo(byTopic, topic, describe(partition, key, commit))
   }
   const topics = Array.from(byTopic, ([name, partitions]) => ({ name, partitions }))
   return { errorCode: errorCode.NONE as number, topics }

@@ -105,6 +105,29 @@ test('records and offsets of a transaction take effect with its commit, and thos
   await producer.close()
 })
 
+test('a stable listing of all offsets includes a partition whose first offset is in a transaction', async () => {
+  await admin.createTopics([{ name: 'fresh', partitions: 1 }])
+  const groupId = 'beginner'
+  const listAll = async (requireStable: boolean) => {
+    const request = { groupId, topics: null, requireStable }
+    const { topics } = await cluster.coordinator('group', groupId, offsetFetch, request, a => a.errorCode)
+    return topics.flatMap(({ name, partitions }) => partitions.map(found => [name, found.errorCode]))
+  }
+  const listStable = async () => {
+    const offsets = await admin.listConsumerGroupOffsets(groupId, null, { requireStable: true })
+    return offsets.map(({ offset }) => offset)
+  }
+  await using producer = await start('beginning')
+  await producer.sendOffsets([{ topic: 'fresh', partition: 0, offset: 3 }], { ...member, groupId })
+  assert.deepEqual(await listAll(true), [['fresh', errorCode.UNSTABLE_OFFSET_COMMIT]])
+  assert.deepEqual(await listAll(false), [])
+  await producer.abort()
+  assert.deepEqual(await listStable(), [])
+  await producer.sendOffsets([{ topic: 'fresh', partition: 0, offset: 5 }], { ...member, groupId })
+  await producer.commit()
+  assert.deepEqual(await listStable(), [5])
+})
+
 test('a new producer aborts the open transaction of its predecessor and fences it', async () => {
   await admin.createTopics([{ name: 'fenced', partitions: 1 }])
   const old = await start('single')
