@@ -279,3 +279,42 @@ test(
     assert.deepEqual(await scene.committed('g'), [201])
   }),
 )
+
+for (const isNew of [true, false])
+  test(
+    `${isNew ? 'a new member' : 'a member that has committed'} closes at once while its group waits for a crashed member`,
+    simulated(async scene => {
+      await scene.topicWith('in', 3)
+      const crashed = new GroupConsumer(scene.connect(), source)
+      await scene.waitFor(() => crashed.assignment.length === 1)
+      const earlier = isNew ? null : new GroupConsumer(scene.cluster, source)
+      await scene.sleep(5_000)
+      scene.world.partition(['10.0.9.2'], [scene.brokers[0]!.host], false)
+      const newcomer = new GroupConsumer(scene.cluster, source)
+      await scene.sleep(3_000)
+      const memberCount = (await membersOf(scene)).length
+      const closingMs = await scene.timeOf(() => (earlier ?? newcomer).close())
+      assert.ok(closingMs < 1_000, `it took ${closingMs} ms`)
+      assert.equal((await membersOf(scene)).length, memberCount - 1)
+      assert.deepEqual(scene.warnings, [])
+    }),
+  )
+
+test(
+  'a member that closes while it rejoins still commits the partitions that it has kept',
+  simulated(async scene => {
+    await scene.topicWith('in', 3)
+    const cooperative = { ...source, assignor: 'cooperative-sticky' } as const
+    const consumer = new GroupConsumer(scene.cluster, cooperative)
+    await scene.waitFor(() => consumer.assignment.length === 1)
+    new GroupConsumer(scene.connect(), cooperative)
+    await scene.sleep(5_000)
+    scene.world.partition(['10.0.9.2'], [scene.brokers[0]!.host], false)
+    new GroupConsumer(scene.cluster, cooperative)
+    await scene.waitFor(() => consumer.groupMetadata === null)
+    assert.equal((await consumer.poll(1_000)).length, 3)
+    await consumer.poll(0)
+    await consumer.close()
+    assert.deepEqual(await scene.committed('g'), [3])
+  }),
+)

@@ -114,6 +114,7 @@ export function joinClassicGroup(context: ConsumerContext, rebalancer: Rebalance
         if (!isCooperative || isLeaving) await rebalancer.release()
       },
       lost: async () => rebalancer.lose(),
+      isSettled: () => positions.owned.length === 0 && positions.uncommitted().length === 0,
       recover: error => {
         // The member sends no heartbeats until it has joined again.
         rebalancer.lose()

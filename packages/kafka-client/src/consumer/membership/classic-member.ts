@@ -44,6 +44,8 @@ export interface ClassicWork {
   release(isLeaving: boolean): Promise<void>
   /** Called when the group has removed this member: its partitions may already have other owners. */
   lost(): Promise<void>
+  /** Whether the member has nothing left to commit, so that `close` need not wait for a rebalance to end. */
+  isSettled?(): boolean
   /** Called for an error that is not retriable. Returns whether to join again. By default, `run` rejects. */
   recover?(error: Error): boolean
   readonly onEvent?: ((event: ConsumerEvent) => void) | undefined
@@ -140,9 +142,15 @@ export class ClassicMember {
   async close(): Promise<void> {
     this.#isClosed = true
     this.#changes.notify()
-    await untilLeft(this.#cluster, this.#running, this.#state.memberId !== '')
+    const { pool } = internalsOf(this.#cluster)
+    const hasId = this.#state.memberId !== ''
+    // Cancel a pending JoinGroup, which can wait for the session timeout of a crashed member. Only a member that
+    // then sends LeaveGroup may do that, or the group would wait for it in turn.
+    if (hasId && this.#options.groupInstanceId === null && this.#work.isSettled?.())
+      pool.closeLane(this.#lane)
+    await untilLeft(this.#cluster, this.#running, hasId)
     this.#hasLeft = true
-    internalsOf(this.#cluster).pool.closeLane(this.#lane)
+    pool.closeLane(this.#lane)
   }
 
   async #live(): Promise<void> {
