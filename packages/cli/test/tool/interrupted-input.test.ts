@@ -1,4 +1,4 @@
-// Presses Ctrl-C while a real process of `vivarium produce` has read half a line.
+// Interrupts a real process of `vivarium produce` that has read half a line.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -11,8 +11,12 @@ import { until } from '../../../test-support/src/until.ts'
 const program = join(import.meta.dirname, '..', '..', 'src', 'bin.ts')
 const skip = process.platform === 'win32' && 'needs signals'
 
-for (const endsPipe of [false, true])
-  test(`Ctrl-C ${endsPipe ? 'in a pipeline' : 'alone'} writes no partial line, and fails with a count`, {
+for (const [name, signal, endsPipe] of [
+  ['Ctrl-C alone', 'SIGINT', false],
+  ['Ctrl-C in a pipeline', 'SIGINT', true],
+  ['SIGTERM', 'SIGTERM', false],
+] as const)
+  test(`${name} writes no partial line, and fails with a count`, {
     skip,
   }, async t => {
     await using servers = await startCluster()
@@ -24,7 +28,7 @@ for (const endsPipe of [false, true])
     // The input stops in the middle of a character.
     child.stdin.write(Buffer.from('tea\ncafé').subarray(0, endsPipe ? -2 : -1))
     await until(async () => (await servers.consume('drinks')).length === 1)
-    child.kill('SIGINT')
+    child.kill(signal)
     if (endsPipe) child.stdin.end()
     const [stderr, [exitCode]] = await ended
     assert.equal(stderr, 'Interrupted after line 1 of the input.\nRecords written so far: 1.\n')
