@@ -1,7 +1,13 @@
 // Programs that set no option must not lose or miscount records in ordinary incidents.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { GroupConsumer, Producer, readTopics, TransactionalProducer } from '../../src/index.ts'
+import {
+  GroupConsumer,
+  Producer,
+  type ReceivedRecord,
+  readTopics,
+  TransactionalProducer,
+} from '../../src/index.ts'
 import { type Scene, simulated } from '../simulated.ts'
 
 const topic = 'orders'
@@ -103,5 +109,25 @@ test(
     await producer.ready()
     assert.ok(producer.bufferedBytes > 0 && producer.bufferedBytes < 64 * 2 ** 20)
     await Promise.all(sent)
+  }),
+)
+
+test(
+  'readTopics yields a large fetch in bounded batches, and stops between them if it is aborted',
+  simulated(async scene => {
+    await scene.topicWith(topic, 25_000)
+    const batches: ReceivedRecord[][] = []
+    for await (const batch of readTopics(scene.cluster, [{ topic }], { untilEnd: true })) batches.push(batch)
+    assert.ok(batches.every(({ length }) => length <= 10_000))
+    assert.deepEqual(
+      batches.flat().map(({ value }) => Number(value)),
+      Array.from({ length: 25_000 }, (_, i) => i),
+    )
+    const reading = new AbortController()
+    const options = { untilEnd: true, signal: reading.signal }
+    for await (const _ of readTopics(scene.cluster, [{ topic }], options)) {
+      assert.ok(!reading.signal.aborted)
+      reading.abort()
+    }
   }),
 )

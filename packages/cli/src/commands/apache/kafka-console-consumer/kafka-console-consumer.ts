@@ -35,6 +35,8 @@ import { Printing } from './printing.ts'
 import type { PrintableRecord } from './record-printer.ts'
 
 const commitIntervalMs = 5_000
+/** Bounds the memory of a poll, because a fetch of small or compressed records can hold a million. */
+const maxRecords = 10_000
 /** Channel on which the client reports problems from which it tries to recover. */
 const warnings = 'vivarium:kafka-client:warning'
 /** Interval at which the reader checks whether printing has ended. */
@@ -269,6 +271,7 @@ async function readAsMember(
     isReadCommitted,
     commits,
     commitIntervalMs,
+    maxRecords,
   })
   while (!printing.isOver) {
     const records = await consumer.poll(pollMs)
