@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { test } from 'node:test'
-import { app, describe, text, topic, tumbling, within } from '../src/index.ts'
+import { app, describe, testDriver, text, topic, tumbling, within } from '../src/index.ts'
 
 test('the documentation example of each operation prints the output that it documents', async () => {
   const page = readFileSync(new URL('../../../docs/reference/kafka-streams.md', import.meta.url), 'utf8')
@@ -100,4 +100,22 @@ test('harmless JavaScript calls that violate the TypeScript types are accepted, 
   const stores = JSON.stringify(describe(shop.topology))
   for (const name of ['1', 'appended'])
     assert.match(stores, new RegExp(`shop-${name}-changelog|"${name}"|\\[${name}\\]`))
+})
+
+test('a string in place of a [key, value] pair is refused, and not split into its first two characters', () => {
+  const cities = topic('cities', { value: text })
+  const same = (city: string) => city as never
+  const cases: Record<string, (shop: ReturnType<typeof app>) => unknown> = {
+    map: shop => shop.stream(cities).map(same),
+    flatMap: shop => shop.stream(cities).flatMap(city => [same(city)]),
+    'groupBy of a table': shop => shop.table(cities).groupBy(same).count('per-city'),
+  }
+  for (const [operation, build] of Object.entries(cases)) {
+    const shop = app('shop')
+    build(shop)
+    assert.throws(
+      () => testDriver(shop).send(cities, 'ann', 'Paris'),
+      new RegExp(`${operation} needs a \\[key, value\\] pair`),
+    )
+  }
 })

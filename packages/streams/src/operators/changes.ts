@@ -1,6 +1,6 @@
 import type { Format } from '../formats.ts'
 import type { Operator } from '../step.ts'
-import type { Callback } from './stateless.ts'
+import { type Callback, checkedPair } from './stateless.ts'
 
 /** A new row and the one that it replaces. */
 export interface Change {
@@ -62,7 +62,7 @@ export function rekey(select: Callback, key: Format<unknown>): Operator {
     build: ({ at }, next) => {
       const pairOf = (k: unknown, value: unknown): readonly [unknown, unknown] | null => {
         if (value === null) return null
-        const [newKey, newValue] = select(value, k, at)
+        const [newKey, newValue] = checkedPair('groupBy of a table', select(value, k, at))
         return newKey === null || newKey === undefined || newValue === null ? null : [newKey, newValue]
       }
       return [

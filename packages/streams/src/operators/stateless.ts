@@ -24,6 +24,13 @@ export function holds(result: unknown): boolean {
   return Boolean(result)
 }
 
+/** Checks a user's `[key, value]` pair. Destructuring a string would silently take its first two characters. */
+export function checkedPair(operation: string, result: unknown): readonly [unknown, unknown] {
+  if (typeof result === 'string')
+    throw new TypeError(`${operation} needs a [key, value] pair, but the function returned a string`)
+  return result as [unknown, unknown]
+}
+
 export function filter(test: Callback): Operator {
   return {
     type: 'filter',
@@ -40,7 +47,7 @@ export function map(change: Callback): Operator {
     type: 'map',
     build: ({ at }, next) => [
       (key, value) => {
-        const [newKey, newValue] = change(value, key, at)
+        const [newKey, newValue] = checkedPair('map', change(value, key, at))
         next(newKey, newValue, null)
       },
     ],
@@ -67,7 +74,10 @@ export function flatMap(change: Callback): Operator {
     multiplies: true,
     build: ({ at }, next) => [
       (key, value) => {
-        for (const [newKey, newValue] of change(value, key, at)) next(newKey, newValue, null)
+        for (const result of change(value, key, at)) {
+          const [newKey, newValue] = checkedPair('flatMap', result)
+          next(newKey, newValue, null)
+        }
       },
     ],
   }
