@@ -73,6 +73,17 @@ test('Avro refuses a field that its schema lacks, at any depth', () => {
   }
 })
 
+test('Avro refuses a Map or a Set, instead of writing it without its entries', () => {
+  const map = { type: 'map', values: 'int' }
+  for (const type of [map, ['null', map]]) {
+    const schema = { type: 'record', name: 'Cart', fields: [{ name: 'items', type }] }
+    const format = avro<unknown>(schemasInMemory(), 'carts-value', schema as never)
+    assert.throws(() => format.serialize({ items: new Map([['tea', 2]]) }), /entries of the Map in 'items'/)
+    assert.throws(() => format.serialize({ items: new Set(['tea']) }), /entries of the Set in 'items'/)
+    assert.equal(JSON.stringify(read(format, format.serialize({ items: { tea: 2 } }))), '{"items":{"tea":2}}')
+  }
+})
+
 test('Avro does not store the text of a decimal as its bytes', () => {
   const decimal = { type: 'bytes', logicalType: 'decimal', precision: 12, scale: 2 }
   const format = avro<unknown>(schemasInMemory(), 'amounts-value', decimal as never)
