@@ -40,6 +40,20 @@ test('an instance processes nothing while it waits for its next assignment', asy
   await world.until('the rebalance is over', 20_000, () => results.includes('jam'))
 })
 
+for (const role of ['owner', 'newcomer'] as const)
+  test(`the ${role} closes at once while the group waits for a crashed instance`, async () => {
+    const { world, run, owner, warnings } = await sceneWithOwner()
+    await run(second, { sessionTimeout: '45s' })
+    await world.pass(2_000)
+    world.machine(second).freeze()
+    const newcomer = await run(third)
+    await world.pass(1_500)
+    const startMs = world.nowMs
+    await { owner, newcomer }[role].stop()
+    assert.ok(world.nowMs - startMs < 1_000, `it took ${world.nowMs - startMs} ms`)
+    assert.deepEqual(warnings, [])
+  })
+
 test('a rebalance waits for the commit that is under way', async t => {
   const { world, run } = await sceneWithOwner()
   const commit = t.mock.method(Output.prototype, 'commit', () => new Promise(() => {}))

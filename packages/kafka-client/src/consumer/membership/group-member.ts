@@ -28,6 +28,8 @@ export interface GroupRole {
    * already have other owners.
    */
   lost(): void | Promise<void>
+  /** Whether the member has nothing left to commit, so that `close` need not wait for a rebalance to end. */
+  isSettled?(): boolean
 }
 
 /**
@@ -64,6 +66,7 @@ export class GroupMember {
         },
         release: async () => role.revoked(),
         lost: async () => role.lost(),
+        isSettled: () => role.isSettled?.() ?? false,
       },
       options,
     )
