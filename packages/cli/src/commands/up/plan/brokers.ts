@@ -11,11 +11,12 @@ import {
 } from './planned.ts'
 import { overriding } from './settings-text.ts'
 
-/** Brokers start side by side, and a topic must not get fewer replicas because it was created early. */
+/**
+ * Brokers start side by side, and a topic must not get fewer replicas because it was created early. The factors of
+ * the internal topics stay unset, because only then do these topics gain replicas when the cluster grows.
+ */
 const threeReplicas = {
   'default.replication.factor': '3',
-  'offsets.topic.replication.factor': '3',
-  'transaction.state.log.replication.factor': '3',
   'min.insync.replicas': '2',
 }
 

@@ -10,7 +10,6 @@ export function planRegistry(options: UpOptions, brokers: readonly PlannedProces
   const settings = {
     listeners: `${protection === null ? 'http' : 'https'}://${formatAddress({ host, port })}`,
     'kafkastore.bootstrap.servers': brokers.map(({ address }) => formatAddress(address!)).join(','),
-    'kafkastore.topic.replication.factor': String(Math.min(3, options.brokers)),
     ...(protection !== null && protectedSettings(protection)),
   }
   const config = { file: 'schema-registry.properties', text: formatProperties(settings) }
