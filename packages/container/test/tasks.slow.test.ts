@@ -251,6 +251,32 @@ test('provisioning removes only what it has declared, and prints working command
   assert.equal(declaredBefore.length, 1)
 })
 
+test('provisioning grants no permission while a declared denial cannot be set', async () => {
+  await using servers = await InspectableCluster.start(1, [
+    'authorizer.class.name=kafka.security.authorizer.AclAuthorizer',
+    'super.users=User:ANONYMOUS',
+  ])
+  const bootstrapServers = servers.bootstrap.join()
+  await using cluster = await connectTo({ bootstrapServers })
+  const declare = (...acls: object[]) =>
+    provision(contextFor(bootstrapServers, 1, { BROKER_COUNT: '1', PROVISION: JSON.stringify({ acls }) }))
+  const permissions = async () =>
+    (await new Admin(cluster).describeAcls()).map(({ permissionType }) => permissionType).sort()
+  const grant = { principal: 'User:*', topic: '*', operations: ['Read'] }
+  const denial = { principal: 'User:anna', topic: 'salaries', operations: ['Read'], permission: 'deny' }
+
+  const failure = await declare(grant, { ...denial, principal: 'anna' }).catch(error => error.message)
+  assert.deepEqual(await permissions(), [])
+  assert.match(failure, /^anna: .*\nThe ACLs that allow are not set/m)
+
+  // A mistake in a grant holds up nothing else.
+  await assert.rejects(
+    declare({ ...grant, principal: 'ben' }, grant, denial),
+    /ACLs could not be set:\nben: /,
+  )
+  await until(async () => (await permissions()).join() === 'ALLOW,DENY')
+})
+
 test('the task of helm test uses ZooKeeper and the brokers', async () => {
   await using servers = await InspectableCluster.start(1)
   const context = contextFor(servers.bootstrap.join(), 1, {

@@ -6,6 +6,7 @@
  *   so an interrupted run forgets none.
  * - No topic is deleted, and no removal shortens retention, weakens durability or widens access.
  * - A mistake in one entry does not hold up the other entries. Above all, a removed user loses access.
+ *   The exception is a denial: while one cannot be set, no permission is granted.
  */
 import { readFileSync } from 'node:fs'
 import { ToolError } from '@vivarium/cli/internal'
@@ -82,14 +83,7 @@ async function setUp(context: TaskContext, admin: Admin, declaration: Declaratio
     await admin.alterClientQuotas(quota.entity, { [quota.key]: quota.value })
     context.report(`Set ${titleOf(quota)}.`)
   })
-  // A denial must be in place before the permission that it restricts.
-  const { deny = [], allow = [] } = Object.groupBy(declaration.acls, ({ permission }) => permission)
-  const principalOf = ({ principal }: { principal: string }) => principal
-  const ofAcls = await tryEach([...deny, ...allow], 'ACLs could not be set', principalOf, async declared => {
-    const bindings = bindingsOf(declared)
-    await admin.createAcls(bindings)
-    for (const acl of bindings) context.report(`Set ${titleOf({ kind: 'acl', acl })}.`)
-  })
+  const ofAcls = await setUpAcls(context, admin, declaration.acls)
   const ofUsers = await tryEach(
     users,
     'users could not be set up',
@@ -103,6 +97,20 @@ async function setUp(context: TaskContext, admin: Admin, declaration: Declaratio
     },
   )
   return [...ofTopics, ...ofQuotas, ...ofAcls, ...ofUsers]
+}
+
+async function setUpAcls(context: TaskContext, admin: Admin, acls: Declaration['acls']): Promise<string[]> {
+  const principalOf = ({ principal }: { principal: string }) => principal
+  const create = async (declared: Declaration['acls'][number]) => {
+    const bindings = bindingsOf(declared)
+    await admin.createAcls(bindings)
+    for (const acl of bindings) context.report(`Set ${titleOf({ kind: 'acl', acl })}.`)
+  }
+  // A denial must be in place before the permission that it restricts.
+  const { deny = [], allow = [] } = Object.groupBy(acls, ({ permission }) => permission)
+  const ofDenials = await tryEach(deny, 'denials could not be set', principalOf, create)
+  if (ofDenials.length === 0) return tryEach(allow, 'ACLs could not be set', principalOf, create)
+  return [...ofDenials, 'The ACLs that allow are not set, because they could grant what these entries deny.']
 }
 
 /** Runs an action for each entry. Returns a heading and a line for each refused entry, or no lines. */
