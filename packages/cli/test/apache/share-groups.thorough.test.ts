@@ -49,6 +49,15 @@ test('kafka-share-groups shows the progress and state of a group', async () => {
   assert.deepEqual([exitCode, stdout], [1, "\nError: Share group 'nobody' does not exist.\n"])
 })
 
+test('the tool for consumer groups does not delete a share group', async () => {
+  for (const line of ['--delete --group painters --dry-run', '--delete --group painters']) {
+    const { exitCode, stdout } = await kafka('consumer-groups', line)
+    assert.equal(exitCode, 1)
+    assert.match(stdout, /it is a share group/)
+  }
+  assert.deepEqual(await linesOf('share-groups', '--list'), ['painters'])
+})
+
 test('a group begins again after a reset, and can be deleted', async () => {
   const reset = '--reset-offsets --group painters --topic uploads --to-earliest'
   assert.deepEqual(await linesOf('share-groups', `${reset} --execute`), [

@@ -1,5 +1,11 @@
 import { applyReset, planReset, type ResetTarget } from '@vivarium/jobs/internal'
-import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
+import {
+  Admin,
+  type Cluster,
+  type PartitionOffset,
+  ServerError,
+  type TopicPartition,
+} from '@vivarium/kafka-client'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { readAhead, splitList } from '@vivarium/platform/internal/base'
 import { decodeInput } from '../../../input-encoding.ts'
@@ -201,13 +207,13 @@ const handlers: Record<
       const planned = []
       const ids = await groupIds(cluster, options)
       for await (const [group, found] of readAhead(ids, id => describeGroup(cluster, id)))
-        planned.push({ group, problem: obstacleOf(found) })
+        planned.push({ group, problem: (await shareGroupRefusal(cluster, group)) ?? obstacleOf(found) })
       return printDryRun(planned, out)
     }
     const failures: string[] = []
     const deleted: string[] = []
     for (const id of await groupIds(cluster, options)) {
-      const problem = await deleteGroup(cluster, id)
+      const problem = (await shareGroupRefusal(cluster, id)) ?? (await deleteGroup(cluster, id))
       if (problem === null) deleted.push(id)
       else failures.push(`* Group '${id}' could not be deleted due to: ${problem}`)
     }
@@ -314,6 +320,18 @@ async function partitionFilter(cluster: Cluster, options: Given, { isShortName }
 function obstacleOf(group: GroupDescription | null): string | null {
   if (group === null) return 'it does not exist'
   return group.members.length > 0 ? 'it has active members' : null
+}
+
+/** Brokers delete a group of any type, and the workers of a deleted share group would get all records again. */
+async function shareGroupRefusal(cluster: Cluster, id: string): Promise<string | null> {
+  try {
+    const [group] = await new Admin(cluster).describeConsumerGroups([id])
+    return group.type === 'share' ? 'it is a share group, which only kafka-share-groups.sh deletes' : null
+  } catch (error) {
+    // The deletion gets the same error, and reports it in Apache's words.
+    if (error instanceof ServerError) return null
+    throw error
+  }
 }
 
 async function groupIds(cluster: Cluster, options: Given, { mayBePartial = false } = {}): Promise<string[]> {
