@@ -58,6 +58,15 @@ test('the tool for consumer groups does not delete a share group', async () => {
   assert.deepEqual(await linesOf('share-groups', '--list'), ['painters'])
 })
 
+test('the table of consumer groups says where the share groups are', async () => {
+  const list = (...more: string[]) =>
+    runCommand('groups', ['list', '--bootstrap-server', cluster.bootstrapServers.join(), ...more], '', {
+      isShortName: true,
+    })
+  assert.match((await list('--wide')).stderr, /1 share group.*vivarium queues list/)
+  assert.deepEqual(await list(), { exitCode: 0, stdout: '', stderr: '' })
+})
+
 test('a group begins again after a reset, and can be deleted', async () => {
   const reset = '--reset-offsets --group painters --topic uploads --to-earliest'
   assert.deepEqual(await linesOf('share-groups', `${reset} --execute`), [

@@ -7,7 +7,7 @@ import {
   type TopicPartition,
 } from '@vivarium/kafka-client'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
-import { readAhead, splitList } from '@vivarium/platform/internal/base'
+import { counted, readAhead, splitList } from '@vivarium/platform/internal/base'
 import { decodeInput } from '../../../input-encoding.ts'
 import type { CommandIo } from '../../../io.ts'
 import { withCluster } from '../../../kafka-tools/client-properties.ts'
@@ -113,6 +113,12 @@ export const run = tool<Name>(
   (message, io) => io.stdout.write(`\nError: ${message}\n`),
 )
 
+async function noteShareGroups(cluster: Cluster, out: Output): Promise<void> {
+  const groups = await new Admin(cluster).listGroups({ mayBePartial: true })
+  const count = groups.filter(({ type }) => type === 'share').length
+  if (count > 0) out.notice(`Not shown: ${counted(count, 'share group')}. See: vivarium queues list`)
+}
+
 function checkedAction(options: Given): (typeof actions)[number] {
   const action = options.action(actions)
   refuseIdleFilters(options)
@@ -158,6 +164,7 @@ const handlers: Record<
     const groups = isWanted === null ? all : await readersAmong(cluster, all, isWanted, out)
     if (options.has('wide') || out.isForTerminal) {
       await printLagSummary(cluster, groups, showsType, out)
+      await noteShareGroups(cluster, out)
       return 0
     }
     if (!showsState && !showsType) {
