@@ -58,6 +58,18 @@ for (const brokers of [1, 3])
     assert.equal(await epochOf(target), restarted)
   })
 
+test('a restore without znodes raises the epoch too, but a restore of one topic does not', async () => {
+  const source = await stage({ brokers: 1 })
+  await create(source)
+  const before = await epochOf(source)
+  await source.backUp()
+  const target = await stage({ brokers: 1, from: source })
+  await target.restore({ topics: new Map([['t', 'copy']]) })
+  assert.ok((await epochOf(target)) < 10n)
+  await target.restore({ skipsZnodes: true })
+  assert.equal(await epochOf(target), before + 1_000n)
+})
+
 test('a restore keeps the epoch below 2²¹, and says that tokens may go back', async () => {
   const source = await stage({ brokers: 1 })
   const { run, zk } = source

@@ -64,7 +64,7 @@ export function restoreBackup(connections: Connections, plan: RestorePlan): Prom
 
 async function execute(
   connections: Connections,
-  { backup, isWhole, topics, configs, acls, applications }: RestorePlan,
+  { backup, raisesEpoch, topics, configs, acls, applications }: RestorePlan,
 ): Promise<void> {
   const { cluster, reporter } = connections
   const entities = new EntityWriter(connections)
@@ -113,7 +113,7 @@ async function execute(
 
   await entities.restoreAcls(others)
   await inParallel(closed, topic => openTopic(connections, entities, topic))
-  if (isWhole) await raiseEpoch(connections, backup)
+  if (raisesEpoch) await raiseEpoch(connections, backup)
   await restoreApplications(connections, backup, applications)
   await removeRestoreMarkers(
     connections,

@@ -71,6 +71,8 @@ export interface TopicPlan {
 export interface RestorePlan {
   backup: Backup
   isWhole: boolean
+  /** Whether the target replaces the old cluster, with or without its znodes. */
+  raisesEpoch: boolean
   topics: TopicPlan[]
   /** `configs`, `acls` and `applications` are empty unless the whole cluster is restored. */
   configs: SavedZnode[]
@@ -131,6 +133,7 @@ export async function withRestorePlan<T>(
     return use({
       backup,
       isWhole,
+      raisesEpoch: options.topics === undefined,
       topics,
       configs: await withoutRetentionDefaults(
         connections,

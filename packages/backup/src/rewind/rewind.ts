@@ -45,6 +45,7 @@ async function execute(connections: Connections, plan: RewindPlan): Promise<void
   await restoreBackup(connections, {
     backup,
     isWhole: false,
+    raisesEpoch: false,
     topics: restored,
     configs: [],
     acls: [],
