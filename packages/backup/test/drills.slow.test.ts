@@ -143,6 +143,18 @@ test('a comparison reports the target cluster’s own alerts topic as recreated,
   assert.deepEqual(await compare(target, backup), ['recreated', 0])
 })
 
+test('a restore names the skipped topics of the monitor in one warning', async () => {
+  const topics = ['alerts', 'zookeeper-logs'].map(name => ({ name, partitions: 1 }))
+  const source = await stage({ brokers: 1 })
+  await source.run(source.admin.createTopics(topics))
+  await source.backUp()
+  const target = await stage({ seed: 2, brokers: 1, from: source })
+  await target.run(target.admin.createTopics(topics))
+  await target.restore()
+  assert.equal(target.warnings.length, 1)
+  assert.match(target.warnings[0]!, /skipped: alerts, zookeeper-logs\./)
+})
+
 test('a comparison does not count transaction markers as records', async () => {
   const source = await stage({ brokers: 1 })
   await create(source)

@@ -300,14 +300,13 @@ async function planTopics(
   )
   const plans: TopicPlan[] = []
   const conflicts = new Set<string>()
+  const skipped: string[] = []
   for (const { source, name } of selected) {
     const found = state.topics.get(name)
     const isStarted =
       found !== undefined && (state.markers.has(found.topicId) || state.markers.has(intentOf(name)))
     if (found !== undefined && !isStarted && options.topics === undefined && monitoringTopics.test(name)) {
-      reporter.warn(
-        `Topic ${name} is skipped, because this cluster's monitoring has its own topic with that name. To get the old topic, use --topic and --to`,
-      )
+      skipped.push(name)
       continue
     }
     const action =
@@ -338,6 +337,10 @@ async function planTopics(
       )
     plans.push({ source, action, positions, target })
   }
+  if (skipped.length > 0)
+    reporter.warn(
+      `This cluster's monitoring keeps its own topics, so those of the backup are skipped: ${skipped.join(', ')}. To get an old topic, use --topic and --to`,
+    )
   if (conflicts.size > 0) throw new BackupError(['Nothing was restored.', ...conflicts].join('\n'))
   const created = plans.filter(({ action }) => action === 'create').map(({ target }) => target)
   await admin.createTopics(created, { validateOnly: true })
