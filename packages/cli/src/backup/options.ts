@@ -12,7 +12,7 @@ import type { CommandIo } from '../io.ts'
 import { connect, zooKeeperOptions } from '../kafka-tools/client-properties.ts'
 import { type Options, UsageError } from '../tool/options.ts'
 import { chosenProfile } from '../tool/profiles.ts'
-import { Progress, transferText } from '../tool/progress.ts'
+import { clearProgress, Progress, transferText } from '../tool/progress.ts'
 import { ToolError } from '../tool/tool-error.ts'
 import { zooKeeperAccess } from '../zookeeper-access.ts'
 import { parsePlace } from './place.ts'
@@ -38,13 +38,14 @@ export const dryRunNotice = 'This was a dry run. To restore, replace --dry-run w
 const progressEveryMs = 2_000
 
 export function reporterOn(io: CommandIo): Reporter {
-  const progress = new Progress(io, progressEveryMs)
   return {
     warn(message) {
-      progress.clear()
+      clearProgress(io.stderr)
       io.stderr.write(`Warning: ${message}\n`)
     },
     progress(verb, totalBytes) {
+      // Each transfer has its own interval. Otherwise a quick one would print its start, and nothing after it.
+      const progress = new Progress(io, progressEveryMs)
       const startedMs = performance.now()
       let doneBytes = 0
       return bytes => {
