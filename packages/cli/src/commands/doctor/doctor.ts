@@ -18,8 +18,8 @@ import { examineBrokers } from './brokers.ts'
 import { examineConfiguration } from './configuration.ts'
 import { examineDirectory } from './directories.ts'
 import { examineClocks, examineEnsemble } from './ensemble.ts'
-import { examineFailedJobs } from './failed-jobs.ts'
 import { type Finding, problem, warning } from './finding.ts'
+import { examineFiringAlerts } from './firing-alerts.ts'
 import { askReplicationFactors, examineInternalTopics } from './internal-topics.ts'
 import { examineZooKeeperTickets } from './kerberos.ts'
 import { examineSchemas } from './missing-schemas.ts'
@@ -129,7 +129,7 @@ async function examineCluster(options: Given<typeof spec>, io: CommandIo): Promi
     const answeringIds = facts.brokers.filter(({ error }) => error === null).map(({ id }) => id)
     findings.push(...(await examineStraySegments(cluster, answeringIds)))
     findings.push(...(await examineNextRecords(cluster)))
-    findings.push(...(await examineFailedJobs(cluster)))
+    findings.push(...(await examineFiringAlerts(cluster)))
     findings.push(...(await examineSchemas(servers, await securityIn(login, io))))
   } catch (error) {
     if (!isFailure(error)) throw error

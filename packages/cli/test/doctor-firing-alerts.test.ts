@@ -21,3 +21,20 @@ test('doctor names the failed jobs whose alerts are firing', async () => {
   ])
   assert.deepEqual((await diagnosis()).match(/^! jobs: .*/gm), ['! jobs: about a', '! jobs: about b'])
 })
+
+test('doctor fails while records cannot be repaired', async () => {
+  await using cluster = await startCluster()
+  const doctor = () => runCommand('doctor', [cluster.bootstrapServers.join()])
+  const alerts = (state: string) =>
+    ['1', '2'].map(broker => {
+      const labels = { broker, topic: 'orders', partition: '3', offsets: '0-4' }
+      return { key: broker, value: JSON.stringify({ rule: 'RecordsDamaged', state, labels }) }
+    })
+  await cluster.createTopic('alerts', { partitions: 1 })
+  await cluster.produce('alerts', alerts('firing'))
+  const { exitCode, stdout } = await doctor()
+  assert.match(stdout, /^✘ damaged records: .* good copy of offsets 0-4 of orders-3$/m)
+  assert.equal(exitCode, 1)
+  await cluster.produce('alerts', alerts('resolved'))
+  assert.doesNotMatch((await doctor()).stdout, /damaged/)
+})

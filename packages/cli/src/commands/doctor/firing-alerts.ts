@@ -1,0 +1,52 @@
+import { type Cluster, KafkaError, readTopics } from '@vivarium/kafka-client'
+import { type AlertRecord, alerts } from '@vivarium/kafka-client/monitoring'
+import { tryParseJson } from '@vivarium/platform/internal/base'
+import { type Finding, problem, some, warning } from './finding.ts'
+
+const damageRule = 'RecordsDamaged'
+const rules = ['JobsDropped', 'NewDeadLetters', damageRule]
+/** A firing alert is among the newest records, and a topic of the same name in a cluster without a monitor may be huge. */
+const maxRecords = 10_000
+
+/**
+ * Repeats the monitor's alerts about failed jobs and damaged records. One look at the cluster cannot tell new
+ * failures from old ones, and the brokers' metadata does not show damage.
+ */
+export async function examineFiringAlerts(cluster: Cluster): Promise<Finding[]> {
+  const newest = new Map<string, Partial<AlertRecord> | undefined>()
+  try {
+    await cluster.refresh([alerts.name])
+    if (cluster.leaderOf(alerts.name, 0) === null) return []
+    for await (const records of readTopics(cluster, [{ topic: alerts.name, last: maxRecords }], {
+      untilEnd: true,
+    }))
+      for (const { key, value } of records) {
+        const alert: Partial<AlertRecord> | undefined = tryParseJson(`${value}`)
+        if (rules.includes(alert?.rule ?? '')) newest.set(`${key}`, alert)
+      }
+  } catch (error) {
+    // Other findings report a topic that is unavailable, and a user need not be allowed to read the alerts.
+    if (error instanceof KafkaError) return []
+    throw error
+  }
+  const firing = [...newest.values()].flatMap(alert => (alert?.state === 'firing' ? [alert] : []))
+  const jobs = firing.flatMap(({ rule, annotations }) =>
+    rule !== damageRule && annotations ? warning('jobs', annotations.summary, annotations.advice) : [],
+  )
+  return [...examineDamage(firing.filter(({ rule }) => rule === damageRule)), ...jobs]
+}
+
+function examineDamage(firing: readonly Partial<AlertRecord>[]): Finding[] {
+  if (firing.length === 0) return []
+  // Each replica has an alert of its own.
+  const ranges = new Set(
+    firing.map(({ labels }) => `offsets ${labels?.offsets} of ${labels?.topic}-${labels?.partition}`),
+  )
+  return [
+    problem(
+      'damaged records',
+      `no running replica has a good copy of ${some([...ranges])}`,
+      'start any replica that is down. Otherwise give up the records with `vivarium skip-damaged`',
+    ),
+  ]
+}
