@@ -1,10 +1,20 @@
 // `npm start` with more brokers than the time before.
+import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin, Cluster } from '@vivarium/kafka-client'
 import { RunningCluster } from '../running-cluster.ts'
 
+const flags = ['--servers', '1', '--no-monitor', '--no-dashboard']
+
+test('at the first start, the internal topics wait for all three brokers', async () => {
+  await using running = await RunningCluster.start(...flags, '--brokers', '3')
+  await using cluster = new Cluster({ bootstrapServers: running.bootstrapServers })
+  const entries = await new Admin(cluster).describeConfigs({ type: 'broker', name: '0' })
+  const factor = entries.find(({ name }) => name === 'offsets.topic.replication.factor')!
+  assert.deepEqual([factor.value, factor.source], ['3', 'STATIC_BROKER_CONFIG'])
+})
+
 test('committed offsets and schemas get three replicas when a cluster grows from one broker to three', async () => {
-  const flags = ['--servers', '1', '--no-monitor', '--no-dashboard']
   // The registry's group makes the brokers create `__consumer_offsets`.
   const topics = ['__consumer_offsets', '_schemas']
   await using small = await RunningCluster.start(...flags, '--brokers', '1')

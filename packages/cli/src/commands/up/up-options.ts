@@ -70,7 +70,7 @@ export const upSpec = {
 
 /** The command-line options. The security mode and the users are stored in the data directory instead. */
 interface GivenUpOptions {
-  options: Omit<UpOptions, 'protection' | 'wasProtected' | 'asksForNames'>
+  options: Omit<UpOptions, 'protection' | 'wasProtected' | 'asksForNames' | 'isFirstStart'>
   /** The directory of `--config`, or null. */
   configDirectory: string | null
   /** Whether to protect the cluster; null if the options do not say. */

@@ -43,7 +43,8 @@ export const run = tool(upSpec, async (given, io, out) => {
   await claimDirectory(chosen.dataDirectory)
   await awaitFormerRun(chosen.dataDirectory, text => io.stderr.write(`${text}\n`))
   const asksForNames = existsSync(peopleFile(chosen))
-  const wanted = { ...chosen, asksForNames, ...(await chosenProtection(chosen, isSecure)) }
+  const isFirstStart = !existsSync(join(chosen.dataDirectory, 'broker-0'))
+  const wanted = { ...chosen, asksForNames, isFirstStart, ...(await chosenProtection(chosen, isSecure)) }
   const problemOf = async (options: UpOptions) => {
     const problem = await portProblem(options.host, planCluster(options, base).processes)
     return problem === null ? null : new ToolError(problem)

@@ -11,13 +11,19 @@ import {
 } from './planned.ts'
 import { overriding } from './settings-text.ts'
 
-/**
- * Brokers start side by side, and a topic must not get fewer replicas because it was created early. The factors of
- * the internal topics stay unset, because only then do these topics gain replicas when the cluster grows.
- */
+/** Brokers start side by side, and a topic must not get fewer replicas because it was created early. */
 const threeReplicas = {
   'default.replication.factor': '3',
   'min.insync.replicas': '2',
+}
+
+/**
+ * The same for the internal topics, at the first start only. They may already exist with fewer replicas at a later
+ * start, and gain more only while these settings are absent.
+ */
+const threeInternalReplicas = {
+  'offsets.topic.replication.factor': '3',
+  'transaction.state.log.replication.factor': '3',
 }
 
 /** These brokers need no copy of their logs, which go to files anyway. */
@@ -43,6 +49,7 @@ export function planBrokers(options: UpOptions, base: string, zookeeperConnect: 
       'vivarium.http.port': String(metricsPort),
       'zookeeper.connect': zookeeperConnect,
       ...(options.brokers >= 3 && threeReplicas),
+      ...(options.brokers >= 3 && options.isFirstStart && threeInternalReplicas),
     }
     files.set(configFile, overriding(base, settings, [logCopyKey]))
     processes.push({

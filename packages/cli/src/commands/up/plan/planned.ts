@@ -29,6 +29,8 @@ export interface UpOptions {
   protection: StoredProtection | null
   /** Whether an earlier start has protected the data. Its znodes then still belong to that protection. */
   wasProtected: boolean
+  /** Whether no broker has run on the data directory yet. */
+  isFirstStart: boolean
   /** Webhook URL for alerts, or null. */
   webhook: string | null
   /** URL of a schema registry that runs elsewhere, or null. */
