@@ -75,7 +75,7 @@ test('vivarium consume shows committed records and names an open transaction, wh
   )
   await pay('paid', async () => {})
   await pay('open', async () => {
-    for (const end of ['--until-end', '--timeout-ms 8000']) {
+    for (const end of ['--until-end', '--timeout-ms 5000']) {
       const { stdout, stderr } = await run('consume', `payments --from-beginning ${end}`)
       assert.equal(stdout, 'paid\n')
       assert.match(stderr, /An open transaction holds back the records of payments-0 from offset 4 on/)

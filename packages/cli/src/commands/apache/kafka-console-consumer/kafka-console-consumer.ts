@@ -57,7 +57,7 @@ export const run = tool<Name>(spec, async (options, io, out) => {
     const transactions = await transactionsToReport(cluster, settings, topics, io)
     const stopsAtEnd = settings.untilEnd || settings.last !== null
     if (stopsAtEnd) await transactions?.report()
-    using _watch = stopsAtEnd ? null : transactions?.watch()
+    using _watch = stopsAtEnd ? null : transactions?.watch(settings.timeoutMs)
     if (settings.groupId !== null && settings.partition === null)
       await readAsMember(cluster, settings, settings.groupId, topics, printing, io)
     else await readAlone(cluster, settings, topics, printing, io, out)

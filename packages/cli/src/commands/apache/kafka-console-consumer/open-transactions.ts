@@ -3,7 +3,8 @@ import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import type { CommandIo } from '../../../io.ts'
 
-const checkIntervalMs = 3_000
+const minIntervalMs = 250
+const maxIntervalMs = 3_000
 
 /** Tells the user of `vivarium consume` when an open transaction hides records, which would look like none. */
 export class OpenTransactions {
@@ -22,8 +23,13 @@ export class OpenTransactions {
     for (const position of await this.#find()) this.#warn(position)
   }
 
-  /** Reports each transaction once, if it stays open from one check to the next. */
-  watch(): Disposable {
+  /**
+   * Reports each transaction once, if it stays open from one check to the next. Both checks come before a run gives
+   * up after `timeoutMs` without records. That time is negative for a run that waits without end.
+   */
+  watch(timeoutMs: number): Disposable {
+    const wantedMs = timeoutMs < 0 ? maxIntervalMs : timeoutMs / 4
+    const intervalMs = Math.max(minIntervalMs, Math.min(wantedMs, maxIntervalMs))
     const sightings = new Map<string, number>()
     const check = async () => {
       const positions = await this.#find()
@@ -33,7 +39,7 @@ export class OpenTransactions {
         if (sightings.get(position) === 2) this.#warn(position)
       }
     }
-    const timer = setInterval(() => void check(), checkIntervalMs)
+    const timer = setInterval(() => void check(), intervalMs)
     return { [Symbol.dispose]: () => clearInterval(timer) }
   }
 
