@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
+import { decodeJson } from '@vivarium/platform'
 import { nodeDisk } from '@vivarium/platform/node'
 import { hashPassword } from '@vivarium/platform/passwords'
 import type { CommandIo } from '../io.ts'
@@ -108,7 +109,7 @@ function accessOf({ role, topics, groups }: People['people'][string]): string {
 async function read(path: string): Promise<People> {
   if (!existsSync(path)) return { people: {} }
   try {
-    const content = JSON.parse((await nodeDisk.readFile(path)).toString())
+    const content = JSON.parse(decodeJson(await nodeDisk.readFile(path)))
     if (typeof content?.people === 'object' && content.people !== null) return content
   } catch (error) {
     throw new ToolError(`${path} cannot be read: ${(error as Error).message}`)

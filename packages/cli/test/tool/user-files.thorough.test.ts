@@ -105,3 +105,19 @@ test('adding a user again keeps the role and the limits that are not given', asy
     topics: ['a', 'b'],
   })
 })
+
+test('vivarium users reads its file as the dashboard does, and never garbles the name of a masked field', async () => {
+  await using folder = await temporaryFolder()
+  const file = join(folder.path, 'people.json')
+  const masks = [{ topics: ['customers'], fields: ['straße'] }]
+  const text = JSON.stringify({ people: {}, masks })
+  const add = () => runCommand('users', ['add', 'vera', '--no-password', '--file', file])
+  await writeFile(file, text, 'latin1')
+  assert.match((await add()).stderr, /people\.json cannot be read: it is not valid UTF-8/)
+  assert.equal(await readFile(file, 'latin1'), text)
+  for (const encoding of ['utf8', 'utf16le'] as const) {
+    await writeFile(file, `\uFEFF${text}\r\n`, encoding)
+    await add()
+    assert.deepEqual(JSON.parse(await readFile(file, 'utf8')), { people: { vera: { role: 'read' } }, masks })
+  }
+})
