@@ -352,6 +352,40 @@ test('decoded records are imported with their stored bytes, and an edit is not l
   assert.equal((await browse('visits', { search: 'page == "/b"' })).length, 1)
 })
 
+test('an import encodes with the schemas of its topic, unless the file is an export or the user declines', async () => {
+  const registry = new RegistryClient(brokers.schemaRegistry)
+  const schema = JSON.stringify({ type: 'record', name: 'Rebate', fields: [{ name: 'id', type: 'long' }] })
+  await registry.register('rebates-value', { schema })
+  await registry.register('rebates-key', { schema: '"string"' })
+  await topicWith('rebates')
+  const file = '{"key":"7","value":{"id":1300000000000000001}}\n{"key":"8","value":null}\n'
+  const { notices } = await post<TransferView>('/topics/rebates/import', file)
+  assert.match(notices.join(), /Each value is encoded/)
+  await post('/topics/rebates/import?as=lines', '{"id":2}')
+  const encoded = await browse('rebates', { from: 'oldest' })
+  assert.deepEqual(values(encoded), ['{"id":1300000000000000001}', null, '{"id":2}'])
+  assert.deepEqual(
+    encoded.map(({ key, value }) => [key?.schema !== undefined, value?.schema !== undefined]),
+    [
+      [true, true],
+      [true, false],
+      [false, true],
+    ],
+  )
+  const misspelt = '{"value":{"id":3}}\n{"value":{"di":4}}'
+  const { error } = await post<{ error: string }>('/topics/rebates/import?isPreview=true', misspelt, 400)
+  assert.match(error, /^line 2: .*\b(id|di)\b/)
+
+  await post('/topics/rebates/import?withoutSchema=true', '{"value":"plain"}')
+  const before = (await stored('rebates')).map(({ value }) => value)
+  assert.equal(before.at(-1)!.toString(), 'plain')
+  await post('/topics/rebates/import', await get('/topics/rebates/export?from=oldest'))
+  assert.deepEqual(
+    (await stored('rebates')).map(({ value }) => value),
+    [...before, ...before],
+  )
+})
+
 test('keys and values are decoded with the configured formats, or with chosen ones', async () => {
   const order = Buffer.from('0a0178102a', 'hex')
   await topicWith('binary', [

@@ -153,6 +153,8 @@ export const importQuery = z.object({
   as: z.enum(['jsonl', 'csv', 'lines']).default('jsonl'),
   keepsPartitions: flag,
   keepsTimestamps: flag,
+  /** `true` stores keys and values as they are written, although the topic has a schema. */
+  withoutSchema: flag,
   /** Skips the records before this line, which an earlier import has produced. */
   fromLine: z.coerce.number().int().min(1).default(1),
   /** `true` only checks the file and counts its records. */

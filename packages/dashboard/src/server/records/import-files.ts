@@ -13,6 +13,10 @@ export interface FileRecord {
   partition?: unknown
   ts?: unknown
   transaction?: unknown
+  /** True if the record is from an export, which says how its key and value are encoded. */
+  isExport?: boolean
+  /** The key and the value of a JSON line. Unlike their texts, these tell the string "7" from the number. */
+  parsed?: { key: unknown; value: unknown }
   /** Fields or columns that are no part of the record. */
   ignored?: readonly string[]
   /**
@@ -122,6 +126,8 @@ function jsonRecord(line: number, text: string): FileRecord {
     key: contentIn(key, isExport),
     value: contentIn(value, isExport),
     headers: headersIn(headers, isExport),
+    isExport,
+    parsed: { key, value },
     isAmbiguous: !isExport && [key, value].some(isContent),
     partition,
     ts,
@@ -219,6 +225,7 @@ function converterFor(names: readonly string[]): (line: number, cells: readonly 
       partition: partition ? Number(partition) : undefined,
       ts: time ? timestampIn(time) : undefined,
       transaction: cell('transaction'),
+      isExport,
       ignored,
     }
   }

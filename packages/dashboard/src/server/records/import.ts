@@ -1,4 +1,5 @@
 import type { ConfigEntry, OutgoingRecord, TopicInfo } from '@vivarium/kafka-client'
+import { reportIfBug } from '@vivarium/platform/internal/base'
 import { type Schemas, subjectsOf } from '@vivarium/registry/internal/codecs'
 import type { Content, ImportQuery } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
@@ -13,7 +14,8 @@ const maxBatchBytes = 4 * 1024 * 1024
 const headerOverheadBytes = 32
 const maxNamedFields = 10
 
-type Part = 'key' | 'value'
+const parts = ['key', 'value'] as const
+type Part = (typeof parts)[number]
 
 /** The topic of an import. `configs` is null if its configuration cannot be read. */
 export type ImportTarget = TopicInfo & { configs: readonly ConfigEntry[] | null }
@@ -25,6 +27,8 @@ export class Import {
   readonly #schemas: Schemas | null
   readonly #formats: Formats
   readonly #encoders = new Map<Part, (json: string) => Buffer>()
+  /** The parts for which the topic has a schema; null until a record needs to know. */
+  #partsWithSchema: readonly Part[] | null = null
   /** All records before this line have been sent. */
   #nextLine: number
   /** The last line of the batch that is being sent; null between batches. */
@@ -68,7 +72,7 @@ export class Import {
     }
     const ignored = new Set<string>()
     const notices = new Map<string, string>()
-    const notify = (kind: 'ignored' | 'ambiguous' | 'unchecked', text: string) => {
+    const notify = (kind: 'ignored' | 'ambiguous' | 'unchecked' | Part, text: string) => {
       transfer.view.notices = [...notices.set(kind, text).values()]
     }
     if (this.#topic.configs === null)
@@ -90,8 +94,14 @@ export class Import {
         transfer.skip(record.transaction)
         continue
       }
-      for (const part of ['key', 'value'] as const)
-        if (record[part]?.schema !== undefined) await this.#loadSchema(record, part)
+      if (!record.isExport) {
+        this.#partsWithSchema ??= await this.#findPartsWithSchema()
+        for (const part of this.#partsWithSchema) {
+          record[part] = toEncode(record, part)
+          if (!notices.has(part)) notify(part, `Each ${part} is encoded with the topic's latest schema.`)
+        }
+      }
+      for (const part of parts) if (record[part]?.schema !== undefined) await this.#loadSchema(record, part)
       const outgoing = atLine(record.line, () => this.#convert(record))
       batch.push(outgoing)
       lastLine = record.line
@@ -101,6 +111,20 @@ export class Import {
       if (batch.length >= maxBatchRecords || bytes >= maxBatchBytes) await flush()
     }
     if (batch.length > 0) await flush()
+  }
+
+  /** Plain text in a topic with a schema would stop its consumers, so a silent registry stops the import. */
+  async #findPartsWithSchema(): Promise<Part[]> {
+    if (this.#schemas === null || this.#query.withoutSchema === 'true') return []
+    const { name } = this.#topic
+    const found = await this.#schemas.of(name).catch((error: Error) => {
+      reportIfBug(error)
+      throw new RequestError(
+        502,
+        `It is unknown whether ${name} has a schema: ${error.message}. Try again later, or import without a schema`,
+      )
+    })
+    return parts.filter(part => found[part] !== null)
   }
 
   async #loadSchema(record: FileRecord, part: Part): Promise<void> {
@@ -168,6 +192,16 @@ export class Import {
     if (format === undefined)
       return this.#schemas?.read(bytes, subjectsOf(this.#topic.name)[part])?.bytes.toString()
     return this.#formats.names.includes(format) ? this.#formats.named(format).decode?.(bytes) : undefined
+  }
+}
+
+/** Marks the text of a key or value as JSON that needs the topic's schema. */
+function toEncode(record: FileRecord, part: Part): Content | null {
+  const content = record[part]
+  if (content === null || !('text' in content)) return content
+  return {
+    text: record.parsed === undefined ? content.text : JSON.stringify(record.parsed[part]),
+    schema: '',
   }
 }
 

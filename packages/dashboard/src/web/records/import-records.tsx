@@ -24,10 +24,13 @@ export function ImportRecords({ topic }: { topic: string }) {
   const [as, setAs] = useState('jsonl')
   const [keepsPartitions, setKeepsPartitions] = useState(false)
   const [keepsTimestamps, setKeepsTimestamps] = useState(false)
+  const [withoutSchema, setWithoutSchema] = useState(false)
   const [fromLine, setFromLine] = useState('')
   const [preview, setPreview] = useState<TransferView | Error | null>(null)
   const upload = (isPreview: boolean, signal: AbortSignal | null = null) => {
-    const flags = Object.entries({ keepsPartitions, keepsTimestamps, isPreview }).filter(([, isSet]) => isSet)
+    const flags = Object.entries({ keepsPartitions, keepsTimestamps, withoutSchema, isPreview }).filter(
+      ([, isSet]) => isSet,
+    )
     const url = urlOf(topic, 'import', {
       as,
       fromLine,
@@ -43,7 +46,7 @@ export function ImportRecords({ topic }: { topic: string }) {
     const show = (result: TransferView | Error) => stopping.signal.aborted || setPreview(result)
     upload(true, stopping.signal).then(show, show)
     return () => stopping.abort()
-  }, [file, as, fromLine, keepsPartitions, keepsTimestamps])
+  }, [file, as, fromLine, keepsPartitions, keepsTimestamps, withoutSchema])
   const choose = (chosen: File | null) => {
     setFile(chosen)
     const extension = chosen?.name.split('.').at(-1)?.toLowerCase()
@@ -71,6 +74,7 @@ export function ImportRecords({ topic }: { topic: string }) {
           <Checkbox label="Keep timestamps" checked={keepsTimestamps} onChange={setKeepsTimestamps} />
         </div>
       )}
+      <Checkbox label="Import without a schema" checked={withoutSchema} onChange={setWithoutSchema} />
       <InputField
         label="From line"
         hint="Empty: all lines"
