@@ -1,3 +1,4 @@
+import { explains, isCause } from './alerts/causes.ts'
 import type { AlertRecord } from './records.ts'
 import { relationsOf, rules } from './rules/built-in.ts'
 
@@ -23,19 +24,38 @@ export function failedIn(alert: Pick<AlertRecord, 'rule' | 'labels'>): string | 
 /** Whether an alert probably fires because a server or broker has failed. */
 export function followsFrom(failed: string, alert: Named): boolean {
   const { silencedBy, causes } = relationsOf(alert)
-  const failure = kindOf(failed) === 'broker' ? 'kafka' : 'zookeeper'
-  const isItsOutage = silencedBy === 'nothing' && causes[0] === failure
+  const isItsOutage = silencedBy === 'nothing' && causes[0] === failureOf(failed)
   return failedIn(alert) === null && (isItsOutage || isSilencedBy(maintenanceKey(failed), alert))
 }
 
 /** The rules about outages that a failed server or broker can cause, and that its maintenance does not silence. */
 export function notifiedDespite(name: string): string[] {
   return rules
-    .filter(
-      ({ name: rule, silencedBy }) =>
-        silencedBy === 'nothing' && followsFrom(name, { rule, fingerprint: '', labels: {} }),
-    )
+    .filter(({ silencedBy, causes }) => silencedBy === 'nothing' && causes.includes(failureOf(name)))
     .map(rule => rule.name)
+}
+
+type Firing = Named & Pick<AlertRecord, 'severity' | 'value'>
+
+/**
+ * The firing alerts that a silence does not match, although they follow from an alert that it matches. The
+ * critical ones are notified as soon as the silence begins, unless their incident is acknowledged.
+ */
+export function leftOutBy<Alert extends Firing>(key: string, firing: readonly Alert[]): Alert[] {
+  const causes = firing.filter(
+    alert => (isCause(alert) || failedIn(alert) !== null) && isSilencedBy(key, alert),
+  )
+  return firing.filter(alert => !isSilencedBy(key, alert) && causes.some(cause => isEffectOf(cause, alert)))
+}
+
+function isEffectOf(cause: Firing, alert: Firing): boolean {
+  const failed = failedIn(cause)
+  if (failed !== null && followsFrom(failed, alert)) return true
+  return cause.severity === 'critical' && alert.severity === 'critical' && explains(cause, alert)
+}
+
+function failureOf(name: string): 'kafka' | 'zookeeper' {
+  return kindOf(name) === 'broker' ? 'kafka' : 'zookeeper'
 }
 
 function kindOf(name: string): 'broker' | 'server' {

@@ -1,7 +1,7 @@
 // The actions `silence`, `unsilence` and `silences` of `vivarium alerts`.
 import { acknowledgedPrefix } from '@vivarium/monitor/internal'
 import { rules } from '@vivarium/monitor/internal/rules'
-import { isSilencedBy } from '@vivarium/monitor/silencing'
+import { isSilencedBy, leftOutBy } from '@vivarium/monitor/silencing'
 import { counted } from '@vivarium/platform/internal/base'
 import { typed } from '../installation.ts'
 import type { CommandIo } from '../io.ts'
@@ -19,7 +19,7 @@ const defaultLengthMs = 3_600_000
 export async function silence(options: Options, io: CommandIo, out: Output): Promise<void> {
   const key = keyIn(options)
   const wanted = silenceFor('silence', options.number('for') ?? defaultLengthMs, options)
-  const { monitor, isAnswering, alerts } = await stateOf(options, io, out)
+  const { monitor, isAnswering, alerts, active } = await stateOf(options, io, out)
   const matching = alerts.filter(alert => isSilencedBy(key, alert))
   const names = [...rules.map(({ name }) => name), ...alerts.map(({ rule }) => rule)]
   if (!options.has('force') && matching.length === 0 && !names.includes(key))
@@ -31,6 +31,14 @@ export async function silence(options: Options, io: CommandIo, out: Output): Pro
     { key, ...wanted },
     `Silenced ${key} until ${formatZonedTime(wanted.until)}. It matches ${counted(matching.length, 'open alert')}.\n`,
   )
+  const passing = leftOutBy(
+    key,
+    alerts.filter(({ state }) => state === 'firing'),
+  ).filter(alert => !active.keys().some(other => isSilencedBy(other, alert)))
+  if (passing.length > 0)
+    out.notice(
+      `This silence does not cover ${[...new Set(passing.map(({ rule }) => rule))].join(', ')}, which fire now. They can still notify, also at once, unless the incident is acknowledged.`,
+    )
 }
 
 export async function unsilence(options: Options, io: CommandIo, out: Output): Promise<void> {

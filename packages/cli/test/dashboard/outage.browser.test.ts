@@ -4,6 +4,7 @@ import { after, before, test } from 'node:test'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import type { Page } from 'playwright-core'
 import { keepPicture, launchBrowser, openPage, shows, withoutBrowser as skip } from '../browser.ts'
+import { runCommand } from '../run-command.ts'
 import { RunningCluster } from '../running-cluster.ts'
 import { allPages } from './all-pages.ts'
 
@@ -97,6 +98,20 @@ test('a silence names the alerts that it lets through, and an acknowledgement co
   const lines = await critical.allInnerTexts()
   assert.ok(lines.length >= 2 && lines.every(line => line.includes('acknowledged')), lines.join('\n'))
   await keepPicture(page, 'acknowledged')
+})
+
+test('a silence asks for no second acknowledgement, and the command names the same alerts', {
+  skip,
+}, async () => {
+  const card = page
+    .locator('.alerts > li')
+    .filter({ hasText: /BrokerDown, critical.*acknowledged/ })
+    .filter({ has: page.getByRole('button', { name: 'Silence …' }) })
+  await card.getByRole('button', { name: 'Silence …' }).click()
+  await shows(page.getByRole('dialog'), /does not cover .*UnderMinIsr/)
+  assert.equal(await page.getByText('acknowledge the alert first').count(), 0)
+  const { stderr } = await runCommand('alerts', ['silence', 'BrokerDown', '--data', cluster.folder])
+  assert.match(stderr, /does not cover .*UnderMinIsr/)
 })
 
 test('after a restart during an outage, the timeline keeps the time of the failure', { skip }, async () => {

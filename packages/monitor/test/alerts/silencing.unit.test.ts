@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { followsFrom, isSilencedBy, maintenanceKey } from '../../src/silencing.ts'
+import { followsFrom, isSilencedBy, leftOutBy, maintenanceKey, notifiedDespite } from '../../src/silencing.ts'
 import { Story } from '../scenes.ts'
 
 test('maintenance of a broker silences what follows from its absence, and nothing else', () => {
@@ -44,4 +44,34 @@ test('alerts follow from the failure of the server or broker that explains them'
   assert.ok(!followsFrom('server-1', alert('UnderReplicated')))
   assert.ok(!followsFrom('broker-1', alert('BrokerDown', { broker: 'broker-2' })))
   assert.ok(!followsFrom('broker-1', alert('ConsumerStuck', { group: 'shop' })))
+})
+
+test('a silence leaves out the critical effects of any cause, not only those of a process that is down', () => {
+  const alert = (rule: string, labels = {}, value = 1) =>
+    ({ rule, fingerprint: rule, labels, value, severity: 'critical' }) as const
+  const leftOut = (key: string, ...firing: ReturnType<typeof alert>[]) =>
+    leftOutBy(key, firing).map(({ rule }) => rule)
+  const stuck = alert('ConsumerStuck', { group: 'shop' })
+  const ensemble = [
+    alert('ServerDown', { server: 'server-1' }),
+    alert('NoLeader'),
+    alert('QuorumLost', { server: 'server-3' }),
+    stuck,
+  ]
+  assert.deepEqual(leftOut('NoLeader', ...ensemble), ['QuorumLost'])
+  assert.deepEqual(leftOut(maintenanceKey('server-1'), ...ensemble), ['NoLeader', 'QuorumLost'])
+  assert.deepEqual(leftOut('ConsumerStuck', ...ensemble), [])
+  const broker = { broker: 'broker-1' }
+  const down = alert('BrokerDown', broker)
+  assert.deepEqual(leftOut('BrokerDiskFull', alert('BrokerDiskFull', broker), down, stuck), ['BrokerDown'])
+  assert.deepEqual(leftOut('BrokerDiskFull', alert('BrokerDiskFull', broker, 0.9), down), [])
+})
+
+test('maintenance of a ZooKeeper server names the outages of Kafka that it can cause', () => {
+  assert.deepEqual(notifiedDespite('server-1'), [
+    'NoLeader',
+    'NoController',
+    'WritesStalled',
+    'PublishingStalled',
+  ])
 })

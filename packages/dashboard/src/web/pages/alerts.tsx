@@ -2,6 +2,7 @@ import { acknowledgedPrefix, episodeOf, plainSummary } from '@vivarium/monitor/i
 import {
   failedIn,
   isSilencedBy,
+  leftOutBy,
   maintenanceKey,
   notifiedDespite,
   underMaintenance,
@@ -286,7 +287,7 @@ function AddSilence({ alert, isCause, isMany }: { alert: Alert; isCause: boolean
       <SelectField label="Duration" value={minutes} options={durations} onChange={setMinutes} />
       <TextField label="Note" value={note} onInput={setNote} />
       <p>Nobody is notified of a silenced alert, but it stays on this page.</p>
-      <StillNotified silence={key} consequences={consequences} />
+      <StillNotified silence={key} />
     </Dialog>
   )
 }
@@ -315,22 +316,26 @@ function PlanMaintenance() {
       <SelectField label="Duration" value={minutes} options={durations} onChange={setMinutes} />
       <TextField label="Note" value={note} onInput={setNote} />
       <p>Nobody is notified that it is down, or of the lesser alerts that follow from that.</p>
-      <StillNotified silence={maintenanceKey(name)} consequences={[]} />
+      <StillNotified silence={maintenanceKey(name)} />
     </Dialog>
   )
 }
 
 /** Names the alerts that a silence lets through. */
-function StillNotified({ silence, consequences }: { silence: string; consequences: readonly Alert[] }) {
-  const passing = consequences.filter(
-    alert => !isSilencedBy(silence, alert) && silenceOf(alert) === undefined,
-  )
+function StillNotified({ silence }: { silence: string }) {
+  const passing = leftOutBy(silence, firing.value).filter(alert => silenceOf(alert) === undefined)
+  const isAcknowledged = firing.value
+    .filter(alert => alert.severity === 'critical' && isSilencedBy(silence, alert))
+    .every(alert => acknowledgementOf(alert) !== undefined)
+  const risk = isAcknowledged
+    ? ''
+    : ' They can still notify, also at once. To prevent that, acknowledge the alert first.'
   const name = underMaintenance(silence)
   return (
     <>
       {passing.length === 0 ? null : (
         <Problem
-          text={`This silence does not cover ${[...new Set(passing.map(({ rule }) => rule))].join(', ')}, which fire now. They can still notify, also at once. To prevent that, acknowledge the alert first.`}
+          text={`This silence does not cover ${[...new Set(passing.map(({ rule }) => rule))].join(', ')}, which fire now.${risk}`}
         />
       )}
       {name === null ? null : <p>These outages are still notified: {notifiedDespite(name).join(', ')}.</p>}
