@@ -207,6 +207,13 @@ test('after a pause of the monitor, only a source that stays silent is reported'
   assert.deepEqual(story.firing(), ['NoData'])
 })
 
+test('a server that waits for a leader is not reported as down when the quorum is lost', () => {
+  const story = new Story()
+  story.play(40, { metrics: { 'server-1': down, 'server-2': { role: 'looking' }, 'server-3': down } })
+  const alert = story.engine.firing.find(({ rule }) => rule === 'QuorumAtRisk')
+  assert.equal(alert?.annotations.summary, '0 of 3 servers serve and 2 are needed: the quorum is lost')
+})
+
 test('no timestamp in a sample affects the time of the rules', () => {
   for (const hours of [5, -1]) {
     const story = new Story()

@@ -188,11 +188,12 @@ export const ensembleRules: readonly Rule[] = [
       const needed = Math.floor(expected.length / 2) + 1
       if (expected.length < 3 || up + returning > needed || !isComplete(view)) return []
       const effect = up < needed ? 'the quorum is lost' : 'one more failure stops all writes'
-      const summary = `${up} of ${expected.length} servers are up and ${needed} are needed: ${effect}`
+      // A server that waits for a leader is up, although it does not serve.
+      const verb = expected.some(server => view.servers[server]?.role === 'looking') ? 'serve' : 'are up'
+      const state = `${up} of ${expected.length} servers ${verb} and ${needed} are needed: ${effect}`
       const running = unsynced(view)
-      if (running.length === 0) return [{ summary, value: up }]
+      if (running.length === 0) return [{ summary: state, value: up }]
       const cause = running.map(server => unsyncedInWords(view, server)).join(', and ')
-      const state = `${up} of ${expected.length} servers serve and ${needed} are needed: ${effect}`
       return [{ summary: `${state}. ${cause}`, value: up, notes: { advice: syncAdvice }, facts: { cause } }]
     },
   }),
