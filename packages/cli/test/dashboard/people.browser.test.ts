@@ -117,6 +117,17 @@ test('an administrator of some topics is offered neither znodes nor the audit lo
   await page.context().close()
 })
 
+test('the check of an ACL does not answer from the part of the ACLs that a user sees', { skip }, async () => {
+  const page = await openAs('vera', '/access', 1280)
+  const acls = { isEnforced: true, superUsers: [], allowsUnlisted: false, users: [], acls: [], quotas: [] }
+  await page.route('**/api/access', route => route.fulfill({ json: acls }))
+  await page.goto(`${origin}/access?who=dave&name=salaries`)
+  await shows(page, 'Unknown: salaries is not open to you.')
+  await page.goto(`${origin}/access?who=dave&name=orders`)
+  await shows(page, 'No: nothing has been said about it.')
+  await page.context().close()
+})
+
 test('administrators see who did what', { skip }, async t => {
   const page = await openAs('anna', '/topics', 1280)
   await page.getByRole('button', { name: 'Create topic' }).press('Enter', patient)

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import type { AccessView, Acl, QuotaView } from '../../api/access.ts'
+import { matchesAny } from '../../api/patterns.ts'
 import { mayAdministerAll } from '../../api/users.ts'
 import { actions, mayDo, principalOf, sentencesOf } from '../access-words.ts'
 import { api, ask, useAnswer } from '../client.ts'
@@ -73,7 +74,10 @@ function Check({ view }: { view: AccessView }) {
   const { resourceType, operation } = actions[what] ?? actions[0]
   const isAsked = who !== '' && name !== ''
   const principal = principalOf(who)
-  const answer = isAsked ? mayDo(view, { principal, resourceType, operation, name }) : null
+  // A restricted user gets only the ACLs of their own topics and groups, which cannot answer for the others.
+  const patterns = { TOPIC: me.value.topics, GROUP: me.value.groups }[resourceType as string]
+  const isClosed = isAsked && !matchesAny(patterns, name)
+  const answer = isAsked && !isClosed ? mayDo(view, { principal, resourceType, operation, name }) : null
   const choices = actions.map(({ text }, index) => [String(index), `may ${text}`] as const)
   const field = (key: string, label: string) => (
     <input
@@ -95,7 +99,9 @@ function Check({ view }: { view: AccessView }) {
       </div>
       <output>
         {answer === null ? (
-          <span class="soft">Enter a user and a name.</span>
+          <span class="soft">
+            {isClosed ? `Unknown: ${name} is not open to you.` : 'Enter a user and a name.'}
+          </span>
         ) : (
           <Marked state={answer.isAllowed ? 'good' : 'bad'}>
             {answer.isAllowed ? 'Yes' : 'No'}: {answer.because}.
