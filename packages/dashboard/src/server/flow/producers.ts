@@ -17,6 +17,8 @@ export async function producersOf(cluster: Cluster, name: string): Promise<Topic
   const [topic] = await cluster.refresh([name])
   if (topic === undefined) throw new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`)
   const { clients, completeForMs, unable, problems } = await readClients(cluster, [name])
+  for (const id of new Set(topic.partitions.flatMap(({ replicas }) => replicas)))
+    if (!cluster.brokers.has(id)) problems.push(`Producers on broker-${id} are missing: it is down.`)
   const idempotent = await readIdempotent(cluster, [topic], unable, problems)
   return {
     clients: clients
