@@ -81,6 +81,7 @@ test('with two of three brokers down, every page shows what is known', { skip },
     assert.match(texts.get(path)!, /orders[^$]*safe|safe[^$]*orders/, path)
   assert.match(texts.get('/topics/orders')!, /2 of 3 partitions unavailable/)
   assert.match(texts.get('/topics/orders/producers')!, /Producers on broker-1 are missing/)
+  assert.doesNotMatch(texts.get('/brokers/moves')!, /The brokers are balanced/)
 })
 
 test('a silence names the alerts that it lets through, and an acknowledgement covers its card', {

@@ -174,6 +174,8 @@ function Planning({ value: plan, error, isMissing }: Asked<MovePlan | null>) {
 function Plan({ plan, emptied }: { plan: MovePlan; emptied: number }) {
   const { moves, brokers, hasMore, drain } = plan
   const hasTraffic = brokers.some(({ before }) => before.bytesPerSecond !== null)
+  const down = live.value?.brokers?.brokers.filter(({ isUp }) => !isUp) ?? []
+  const balanced = down.length === 0 ? 'The brokers' : 'The brokers that are up'
   return (
     <>
       {moves.length > 0 ? (
@@ -183,7 +185,7 @@ function Plan({ plan, emptied }: { plan: MovePlan; emptied: number }) {
           {hasMore ? ' More are worth reassigning afterwards.' : ''} Nothing has been changed yet.
         </p>
       ) : drain === undefined ? (
-        <Empty text="The brokers are balanced: no reassignment is worth its traffic." />
+        <Empty text={`${balanced} are balanced: no reassignment is worth its traffic.`} />
       ) : null}
       {drain === undefined ? null : <Drain id={emptied} plan={plan} drain={drain} />}
       {!may('administer') || moves.length === 0 || drain?.obstacle === null ? null : (
