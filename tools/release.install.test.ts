@@ -139,7 +139,7 @@ test('the package has every page of the manual that its messages name, and the h
   const pages = globSync('lib/**/*.js', { cwd: installed }).flatMap(
     file => readFileSync(join(installed, file), 'utf8').match(/(?<![\w/])docs\/[a-z/-]+\.md/g) ?? [],
   )
-  assert.ok(pages.includes('docs/guides/alerting.md'))
+  assert.ok(pages.includes('docs/guides/notifications.md'))
   assert.deepEqual(
     pages.filter(page => !existsSync(join(installed, page))),
     [],

@@ -2,7 +2,7 @@
 #   docker compose --file deploy/docker/compose.yaml up
 # Programs on this machine connect to localhost:9092, other containers to broker:19092; the schema registry is at http://localhost:8081
 # and http://registry:8081. The dashboard is at http://localhost:8080; `docker compose exec dashboard cat /var/lib/vivarium/dashboard-token` prints its token.
-# Alerts go to the receivers in config/alerts.json, which docs/guides/alerting.md describes.
+# Alerts go to the receivers in config/alerts.json, which docs/guides/notifications.md describes.
 name: vivarium
 
 x-server: &server

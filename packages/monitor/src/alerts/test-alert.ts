@@ -21,7 +21,7 @@ export async function testReceivers(
   const { receivers, problems } = await resolveEndpoints(config, settings, new Secrets(world.disk))
   if (receivers.length + problems.length === 0)
     return {
-      lines: ['No receiver is configured. Fix: add one to alerts.json; see docs/guides/alerting.md'],
+      lines: ['No receiver is configured. Fix: add one to alerts.json; see docs/guides/notifications.md'],
       isWorking: false,
     }
   const { signal } = new AbortController()

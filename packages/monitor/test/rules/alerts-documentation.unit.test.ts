@@ -28,8 +28,8 @@ test('the condition of every rule explains each of its thresholds', () => {
     for (const key of Object.keys(thresholds)) assert.ok(when.includes(`\`${key}\``), `${name}.${key}`)
 })
 
-test('the monitor accepts the custom rules that the guide to alerting shows', () => {
-  const guide = readFileSync(new URL('../../../../docs/guides/alerting.md', import.meta.url), 'utf8')
+test('the monitor accepts the custom rules that the guide to notifications shows', () => {
+  const guide = readFileSync(new URL('../../../../docs/guides/notifications.md', import.meta.url), 'utf8')
   const [example] = /^"ownRules": \{.*?^\}/ms.exec(guide)!
   const settings = parseAlertSettings(`{${example}}`, 'alerts.json')
   assert.ok(settings.rules.some(({ name }) => name === 'PaymentFailed'))
