@@ -44,3 +44,23 @@ test('a marker ends the transaction that is being verified, unless it belongs to
   }
   assert.deepEqual([isGranted(false), isGranted(true)], [false, true])
 })
+
+test('a late batch of the previous transaction does not fail the next one, and is refused after its marker', () => {
+  const state = new ProducerState()
+  const present = state.awaitAdmission({ producerId, producerEpoch: 2 }, 0, true)
+  const late = state.awaitAdmission({ producerId, producerEpoch: 1 }, 4, true)
+  state.update(commitMarker(2))
+  late.grant()
+  assert.throws(() => state.check(firstBatch(1), 'client'), { code: errorCode.INVALID_PRODUCER_EPOCH })
+  assert.equal(present.grant(), true)
+  assert.equal(state.check(firstBatch(2), 'client'), 'new')
+})
+
+test('a batch with an epoch that the coordinator never gave out neither blocks a producer nor hides its marker', () => {
+  const state = new ProducerState()
+  state.awaitAdmission({ producerId, producerEpoch: 99 }, 0, true)
+  const admission = state.awaitAdmission({ producerId, producerEpoch: 1 }, 0, false)
+  assert.equal(admission.grant(), true)
+  state.update(commitMarker(1))
+  assert.equal(admission.grant(), false)
+})
