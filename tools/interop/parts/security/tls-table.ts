@@ -215,8 +215,10 @@ export const quorumRows: Row[] = [
     ...exception,
   })),
   {
+    // In FIPS mode, which is Apache's default, the bare SSLEngine of Handshakes.java checks no host.
     title: 'a peer with another address, by default',
     client: { own: withNames(elsewhere) },
+    refusal: /no certificate for a host in the server lines/,
   },
   {
     title: 'a peer with another address, without hostnameVerification',
