@@ -65,6 +65,8 @@ test('brokers with full disks reject writes, keep serving consumers, and recover
     await alter(name, value)
     const times = await Promise.all(indexes.map(index => orders.msUntilWritten(index)))
     t.diagnostic(`${name}=${value} ${aggravate?.name ?? ''}: writes resume after ${Math.max(...times)} ms`)
+    // Writes resume with two replicas. The third must recover too, or the next round finds it behind on a full disk.
+    await orders.untilInSync()
     await alter(name, '-1')
     for (const { pid, log } of [...brokers, ...deployment.all('zookeeper')]) assert.notEqual(pid, null, log)
   }
