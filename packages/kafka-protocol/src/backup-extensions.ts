@@ -122,11 +122,15 @@ export const describeKeptTopics = api(
 
 /**
  * Undeletes or purges a deleted topic that the brokers still keep. For an undelete, `partitions` gives the
- * ISR of each partition.
+ * ISR of each partition, and the other replicas that have every committed record.
  */
 export const alterKeptTopic = api(
   { key: 20_024, name: 'AlterKeptTopic', versions: [0, 0], flexibleFrom: 0 },
-  { topicId: uuid(), isPurge: bool(), partitions: array({ isr: array(int32()) }) },
+  {
+    topicId: uuid(),
+    isPurge: bool(),
+    partitions: array({ isr: array(int32()), eligibleLeaders: array(int32(), { tag: 0, taggedSince: 0 }) }),
+  },
   outcome,
 )
 

@@ -17,7 +17,7 @@ export const undelete: Breaches = {
   ],
   'broker/src/extensions/undelete/kept-topics.ts': [
     {
-      right: 'isr.includes(id)',
+      right: 'formerIsr.includes(id)',
       wrong: 'true',
       test: 'broker/test/simulation/deletion/undelete-races.unit.test.ts',
       title: 'replicas that were in sync at the deletion',

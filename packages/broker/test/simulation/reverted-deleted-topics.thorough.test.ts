@@ -1,13 +1,16 @@
 // A topic is deleted and undeleted while its last in-sync replica has an older snapshot of its volume.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Producer } from '@vivarium/kafka-client'
+import { undelete } from '@vivarium/kafka-client/internal'
+import { healNetwork } from '../../../test-support/src/simulation/faults.ts'
 import { firstPartition, scene } from './deletion/scene.ts'
 
 const records = ['a=1', 'b=2']
 
 /** A cluster whose partition `t-0` has its first record, as has the snapshot of broker 1. */
-async function clusterWith(replicas = [1, 2, 3]) {
-  const site = await scene(3)
+async function clusterWith(replicas = [1, 2, 3], settings = {}) {
+  const site = await scene(3, settings)
   await site.create(replicas)
   await site.write({ a: '1' })
   const snapshot = () => site.server(1).machine.disk.snapshot('/kafka')
@@ -153,4 +156,45 @@ test('a former snapshot that has caught up is undeleted like any other replica',
   await site.stop(3)
   assert.deepEqual((await site.undelete()).notices, [])
   assert.deepEqual([site.leader(), await site.read()], [1, records])
+})
+
+/** Deletes the topic while only broker 1 has its last record, and undeletes it until that broker is elected. */
+async function undeleteLongestLog(minIsr: number) {
+  const settings = { 'min.insync.replicas': minIsr, 'vivarium.fast.failover.enable': 'false' }
+  const site = await clusterWith([1, 2, 3], settings)
+  await site.write({ b: '2' })
+  const [leader, ...followers] = site.brokers.map(({ host }) => host)
+  site.world.partition([leader!], followers, false)
+  const producer = new Producer(site.connect(), { acks: 1, isIdempotent: false })
+  await site.run(producer.send([{ ...firstPartition, key: 'c', value: '3' }]))
+  await site.requestDeletion()
+  await site.kill(1)
+  healNetwork(site.world)
+  await site.boot(1)
+  const [kept] = await site.kept()
+  assert.deepEqual(kept!.partitions[0]!.isr, [1])
+  const undeleting = undelete(site.cluster, kept!)
+  await site.world.until('broker 1 is elected', 60_000, () => site.state()?.leader === 1)
+  return { ...site, undeleting }
+}
+
+test('a shorter in-sync replica takes over if the longest log of an undelete is reverted at once', async () => {
+  const site = await undeleteLongestLog(2)
+  site.server(1).kill()
+  site.revert()
+  await site.boot(1)
+  await site.untilInSync([1, 2, 3])
+  await site.run(site.undeleting)
+  // The last record was never committed, so it survives only if a follower has fetched it in time.
+  const committed = (await site.read()).filter(record => record !== 'c=3')
+  assert.deepEqual(committed, records)
+})
+
+test('the longest log of an undelete keeps its last record through a mere restart', async () => {
+  const site = await undeleteLongestLog(1)
+  await site.kill(1)
+  await site.boot(1)
+  await site.untilInSync([1, 2, 3])
+  await site.run(site.undeleting)
+  assert.deepEqual(await site.read(), [...records, 'c=3'])
 })

@@ -63,6 +63,9 @@ export async function listKept(cluster: Cluster, name: string | null) {
  *
  * A log from an older snapshot of its volume is chosen only if no other is as long (`isOutdated`). Its broker then
  * refuses to lead until the controller has compared all replicas.
+ *
+ * A shorter log that is confirmed and not outdated lacks only uncommitted records. It is among the `eligibleLeaders`,
+ * which take over if the longest logs are lost before the others have caught up.
  */
 function sourcesOf(
   formerIsr: number[],
@@ -79,7 +82,10 @@ function sourcesOf(
   const trusted = longest.filter(({ isOutdated }) => !isOutdated)
   const isOutdated = longest.length > 0 && trusted.length === 0
   const isr = awaited.length > 0 ? [] : (isOutdated ? longest : trusted).map(({ broker }) => broker)
-  return { formerIsr, isr, awaited, mayLackRecords, isOutdated, endOffset }
+  const eligibleLeaders = (isOutdated ? [] : candidates)
+    .filter(log => log.logEndOffset < endOffset && !log.isUnconfirmed && !log.isOutdated)
+    .map(({ broker }) => broker)
+  return { formerIsr, isr, eligibleLeaders, awaited, mayLackRecords, isOutdated, endOffset }
 }
 
 /**

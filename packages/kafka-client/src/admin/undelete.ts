@@ -235,8 +235,9 @@ class Undelete {
       topicId,
       isPurge: false,
       // The brokers treat a missing partition like a lost volume, so they erase no copy that turns up later.
-      partitions: this.#kept.partitions.map(({ isr, formerIsr }) => ({
+      partitions: this.#kept.partitions.map(({ isr, formerIsr, eligibleLeaders }) => ({
         isr: isr.length > 0 ? isr : formerIsr,
+        eligibleLeaders,
       })),
     })
     if (answer.errorCode === errorCode.TOPIC_ALREADY_EXISTS)

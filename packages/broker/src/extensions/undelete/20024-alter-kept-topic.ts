@@ -6,7 +6,7 @@ export { permission } from '../own-tool-requests.ts'
 
 export default forOwnTools(
   handler(alterKeptTopic, [0, 0], async ({ topicId, isPurge, partitions }, _context, { keptTopics }) => {
-    const isrs = partitions.map(({ isr }) => isr)
-    return { errorCode: await (isPurge ? keptTopics.purge(topicId) : keptTopics.undelete(topicId, isrs)) }
+    const altering = isPurge ? keptTopics.purge(topicId) : keptTopics.undelete(topicId, partitions)
+    return { errorCode: await altering }
   }),
 )

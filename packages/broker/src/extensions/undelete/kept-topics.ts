@@ -27,7 +27,7 @@ import { isPurged, KeptTopicStore } from './kept-topic-store.ts'
 import { KeptTransactions } from './kept-transactions.ts'
 import { KnownDeletions } from './known-deletions.ts'
 import { NameReservations } from './name-reservations.ts'
-import { restoredZnodes } from './restored-znodes.ts'
+import { restoredZnodes, type Sources } from './restored-znodes.ts'
 import { StrayLogs } from './stray-logs.ts'
 
 const sweepIntervalMs = 30_000
@@ -133,19 +133,20 @@ export class KeptTopics {
   /**
    * Recreates the topic's znodes. The controller then elects leaders from these ISRs. Returns an error code.
    */
-  async undelete(topicId: string, isrs: readonly (readonly number[])[]): Promise<number> {
+  async undelete(topicId: string, sources: readonly Sources[]): Promise<number> {
     const topic = await this.store.find(topicId)
     // If the topic has already been undeleted, report success, because this request may be a retry.
     if (topic === null)
       return (await this.#isUndeleted(topicId)) ? errorCode.NONE : errorCode.RESOURCE_NOT_FOUND
     const { name, partitions } = topic
-    const wereInSync = partitions.every(
-      ({ isr }, index) => isrs[index]?.length && isrs[index].every(id => isr.includes(id)),
-    )
+    const wereInSync = partitions.every(({ isr: formerIsr }, index) => {
+      const { isr = [], eligibleLeaders = [] } = sources[index] ?? {}
+      return isr.length > 0 && [...isr, ...eligibleLeaders].every(id => formerIsr.includes(id))
+    })
     if (!wereInSync) return errorCode.INVALID_REQUEST
     if ((await this.store.idOf(name)) !== null) return errorCode.TOPIC_ALREADY_EXISTS
     const hasConfig = (await this.#broker.zookeeper.exists(paths.config('topics', name))) !== null
-    const isReplaced = await this.store.replace(topic, restoredZnodes(topic, isrs, { hasConfig }))
+    const isReplaced = await this.store.replace(topic, restoredZnodes(topic, sources, { hasConfig }))
     if (!isReplaced && (await this.store.idOf(name)) !== topicId) return errorCode.TOPIC_ALREADY_EXISTS
     this.#log.info(`Undeleted topic ${name} with id ${topicId}`)
     return errorCode.NONE

@@ -10,6 +10,14 @@ import {
 
 type Brokers = readonly number[]
 
+/** The brokers from which a partition is restored. */
+export interface Sources {
+  /** The brokers with the longest log. */
+  readonly isr: Brokers
+  /** The other brokers that have every committed record (`controller/eligible-leaders.ts`). */
+  readonly eligibleLeaders: Brokers
+}
+
 /**
  * Chooses the replicas and the ISR of an undeleted partition. `complete` lists the brokers that have all of
  * the partition's records.
@@ -30,23 +38,25 @@ function placementOf(replicas: Brokers, complete: Brokers): { replicas: Brokers;
  */
 export function restoredZnodes(
   { name, topicId, config, partitions }: KeptTopic,
-  complete: readonly Brokers[],
+  sources: readonly Sources[],
   { hasConfig }: { hasConfig: boolean },
 ): Operation[] {
   const create = (path: string, data: string | null = null) => ({ op: 'create', path, data }) as const
-  const placements = partitions.map(({ replicas }, index) => placementOf(replicas, complete[index]!))
+  const placements = partitions.map(({ replicas }, index) => placementOf(replicas, sources[index]!.isr))
   const assignments = placements.map(({ replicas }) => ({ replicas, adding: [], removing: [] }))
-  const leaderless = { leader: -1, leaderRecoveryState: 0, eligibleLeaders: [], controllerEpoch: 0 }
+  const leaderless = { leader: -1, leaderRecoveryState: 0, controllerEpoch: 0 }
+  const states = placements.map(({ replicas, isr }, index) => ({
+    ...leaderless,
+    isr,
+    eligibleLeaders: sources[index]!.eligibleLeaders.filter(id => replicas.includes(id)),
+  }))
   return [
     { op: hasConfig ? 'setData' : 'create', path: paths.config('topics', name), data: writeConfig(config) },
     create(paths.topic(name), writeTopic({ topicId, partitions: new Map(assignments.entries()) })),
     create(paths.partitions(name)),
     ...partitions.flatMap(({ leaderEpoch }, index) => [
       create(paths.partition(name, index)),
-      create(
-        paths.partitionState(name, index),
-        writePartitionState({ ...leaderless, leaderEpoch, isr: placements[index]!.isr }),
-      ),
+      create(paths.partitionState(name, index), writePartitionState({ ...states[index]!, leaderEpoch })),
     ]),
     {
       ...create(paths.configChangePrefix, writeConfigChange(`topics/${name}`)),

@@ -34,11 +34,14 @@ async function sceneWithKeptTopic() {
   return { run: site.run, world: site.world, directory, keptTopics, kept, saveOutcome, savedOutcome }
 }
 
+/** The sources of a topic with one partition. */
+const from = (isr: number[]) => [{ isr, eligibleLeaders: [] }]
+
 test('a purged topic is not undeleted, whether the undelete has read it before or after the purge', async () => {
   const { run, keptTopics, kept } = await sceneWithKeptTopic()
   assert.equal(await run(keptTopics.store.markPurged(kept, { version: 1 })), true)
   assert.equal(await run(keptTopics.store.replace(kept, [])), false)
-  assert.equal(await run(keptTopics.undelete(kept.topicId, [[1]])), errorCode.RESOURCE_NOT_FOUND)
+  assert.equal(await run(keptTopics.undelete(kept.topicId, from([1]))), errorCode.RESOURCE_NOT_FOUND)
 })
 
 test('an undelete replaces the configuration that a late change has left behind', async () => {
@@ -56,8 +59,8 @@ test('an undelete replaces the configuration that a late change has left behind'
 test('an undelete is refused unless it names only replicas that were in sync at the deletion', async () => {
   const { run, keptTopics, kept } = await sceneWithKeptTopic()
   for (const isr of [[], [2], [1, 2]])
-    assert.equal(await run(keptTopics.undelete(kept.topicId, [isr])), errorCode.INVALID_REQUEST)
-  assert.equal(await run(keptTopics.undelete(kept.topicId, [[1]])), errorCode.NONE)
+    assert.equal(await run(keptTopics.undelete(kept.topicId, from(isr))), errorCode.INVALID_REQUEST)
+  assert.equal(await run(keptTopics.undelete(kept.topicId, from([1]))), errorCode.NONE)
 })
 
 test('a later transaction of a producer does not replace the outcome that was saved for a kept topic', async () => {
@@ -139,7 +142,7 @@ for (const emptied of [1, 2])
     await site.delete()
     const { keptTopics } = site.server(emptied).broker!
     await site.run(keptTopics.strayLogs.erase(keptTopics.logs[0]!, 'its disk is full'))
-    assert.equal(await site.run(keptTopics.undelete(topicId, [[1, 2]])), errorCode.NONE)
+    assert.equal(await site.run(keptTopics.undelete(topicId, from([1, 2]))), errorCode.NONE)
     await site.world.pass(5_000)
     await site.untilInSync([1, 2])
     assert.deepEqual([await site.read(), site.logOn(emptied).logEndOffset], [['a=1'], 1])
