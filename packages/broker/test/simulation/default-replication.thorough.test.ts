@@ -215,3 +215,20 @@ test(
     [1, 2, 3, 4],
   ),
 )
+
+test(
+  'the offsets get their third replica back when the drain of a running broker is taken back',
+  withBrokers(3, async scene => {
+    await scene.admin.createTopics([{ name: 't', replicationFactor: 1 }])
+    await commit(scene, 0)
+    // The controller first looks at the topic with all three brokers.
+    await scene.sleep(10_000)
+    const { id } = scene.brokers.find(({ broker }) => !broker!.controller.isActive)!
+    await drain(scene, id)
+    assert.deepEqual(await copiesOf(scene, offsets), { replicas: 2, inSync: 2, minIsr: 1 })
+    const request = { action: 'undrain', brokers: [id] }
+    await scene.cluster.controller(rebalance, request, ({ errorCode }) => [errorCode])
+    await scene.sleep(20_000)
+    assert.deepEqual(await copiesOf(scene, offsets), { replicas: 3, inSync: 3, minIsr: 2 })
+  }),
+)

@@ -47,6 +47,7 @@ export class InternalReplicas {
 
   start(): void {
     this.#stopListening = this.#broker.metadata.onUpdate(() => this.#schedule())
+    this.#broker.rebalancer.onUndrain(brokers => this.#schedule(brokers))
   }
 
   stop(): void {
@@ -62,13 +63,14 @@ export class InternalReplicas {
     )
   }
 
-  #schedule(): void {
+  /** The brokers in `undrained` count as having just arrived. */
+  #schedule(undrained: readonly number[] = []): void {
     const { controller, clock, metadata } = this.#broker
     if (!controller.isActive) return this.#offered.clear()
     for (const [topic, ids] of this.#offered)
       this.#offered.set(
         topic,
-        ids.filter(id => metadata.isAlive(id)),
+        ids.filter(id => metadata.isAlive(id) && !undrained.includes(id)),
       )
     this.#isOutdated = true
     if (this.#timer !== null || this.#isChecking || this.#stopListening === null || this.#topics.length === 0)

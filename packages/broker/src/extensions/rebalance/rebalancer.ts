@@ -82,6 +82,7 @@ export class Rebalancer {
   #obstacle = ''
   #loggedProblem = ''
   readonly #mutex = new Semaphore(1)
+  readonly #undrainListeners: ((brokers: readonly number[]) => void)[] = []
   #timer: Timer | null = null
   #isStopped = false
 
@@ -192,9 +193,16 @@ export class Rebalancer {
 
   undrain(brokers: readonly number[]): Promise<void> {
     return this.#exclusively(async () => {
+      const returning = this.goal.drained.filter(id => brokers.includes(id))
       await this.#goal.store({ ...this.goal, drained: this.goal.drained.filter(id => !brokers.includes(id)) })
       this.#replaceRun(null)
+      for (const listener of this.#undrainListeners) listener(returning)
     })
+  }
+
+  /** Calls `listener` with the brokers whose drain has been taken back. */
+  onUndrain(listener: (brokers: readonly number[]) => void): void {
+    this.#undrainListeners.push(listener)
   }
 
   /**
