@@ -196,3 +196,23 @@ test('a broker whose ZooKeeper session expires while it starts continues in a ne
   assert.equal(broker.failure, null)
   assert.match(broker.log, /has expired; starting a new one/)
 })
+
+test('a broker whose first ZooKeeper session expires before it has used it starts in a new one', async () => {
+  const { world, brokers, ensemble } = await cluster(1)
+  const broker = brokers[2]!
+  await during(world, 'it has stopped', broker.shutDown())
+  // The slow disk holds up the start until the connection to ZooKeeper is gone again.
+  const { disk } = broker.machine
+  const { faults } = disk
+  disk.faults = { ...faults, latencyMs: [1_500, 1_500] }
+  broker.boot()
+  await world.until('it has a session', 5_000, () => broker.broker?.zookeeper.isConnected === true)
+  const zookeeperHosts = ensemble.members.map(({ host }) => host)
+  world.partition([broker.host], zookeeperHosts, false)
+  disk.faults = faults
+  await world.pass(2_500)
+  world.network.heal()
+  await world.until('it has started or exited', 30_000, () => broker.isServing || !broker.isUp)
+  assert.equal(broker.failure, null)
+  assert.match(broker.log, /has expired; starting a new one/)
+})
