@@ -89,6 +89,13 @@ class Ledger {
     if (known?.stored && askedMs > known.stored.atMs && deliveryCount <= known.stored.deliveryCount)
       wrong(`has delivery ${deliveryCount} after ${known.stored.deliveryCount}, which was stored`)
     if (known !== undefined && term !== null && term.memory !== null && term.memory === known.term?.memory) {
+      // A response can arrive after its connection has broken, and after the job has gone to somebody else.
+      if (deliveryCount < known.deliveryCount && askedMs <= known.receivedMs) {
+        const problem = described(`has gone on to ${known.worker.name}`)
+        if (known.receivedMs < askedMs + lockMs)
+          worker.doubts.push({ broker: term.broker, atMs: nowMs, problem })
+        return
+      }
       if (known.worker !== worker && nowMs < known.ownedUntilMs) {
         const problem = described(`still belongs to ${known.worker.name}`)
         known.worker.doubts.push({ broker: term.broker, atMs: nowMs, problem })
