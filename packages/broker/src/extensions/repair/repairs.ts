@@ -30,7 +30,8 @@ import { backoff, Semaphore } from '@vivarium/platform'
 import { isBug, nullOnFailure } from '@vivarium/platform/internal/base'
 import type { ClusterFeatures } from '../../metadata/cluster-features.ts'
 import type { Partition } from '../../replication/partition.ts'
-import type { ReplicaManager, ReplicationHost } from '../../replication/replica-manager.ts'
+import type { ReplicaManager } from '../../replication/replica-manager.ts'
+import type { ReplicationHost } from '../../replication/replication-host.ts'
 import type { TieredStorage } from '../../tiering/tiered-storage.ts'
 
 interface RepairHost extends ReplicationHost {

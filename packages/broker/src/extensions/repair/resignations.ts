@@ -1,9 +1,9 @@
-import { errorCode, errorName } from '@vivarium/kafka-protocol'
-import { checkReplicas, resignReplicas } from '@vivarium/kafka-protocol/internal'
+import { checkReplicas } from '@vivarium/kafka-protocol/internal'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { Broker } from '../../broker.ts'
 import { isOutOfSpace, rejectsProducers, waitsForSpace } from '../../disk-space/full-disks.ts'
 import type { Partition } from '../../replication/partition.ts'
+import { resign } from '../../replication/resign.ts'
 
 const requestOptions = { timeoutMs: 5_000, purpose: 'resignation' }
 
@@ -13,7 +13,7 @@ const requestOptions = { timeoutMs: 5_000, purpose: 'resignation' }
  * `replica.lag.time.max.ms`.
  */
 export async function resignWhereUnfit(broker: Broker): Promise<void> {
-  const { id, replicas, metadata, controlChannels, features } = broker
+  const { id, replicas, metadata, features } = broker
   const { reserves, damaged } = replicas.disks
   if (!features.hasDiskRecovery || (damaged.size === 0 && !reserves.values().some(({ isFull }) => isFull)))
     return
@@ -33,21 +33,12 @@ export async function resignWhereUnfit(broker: Broker): Promise<void> {
       ? replica.state.leader
       : undefined
   }
-  const partitions = all.flatMap(replica => {
-    const { topic, partition, leaderEpoch } = replica
+  const successors = new Map<Partition, number>()
+  for (const replica of all) {
     const successor = successorOf(replica)
-    return successor === undefined ? [] : [{ topic, partition, leaderEpoch, successor }]
-  })
-  if (partitions.length === 0 || metadata.controllerId === null) return
-  const request = { brokerId: id, partitions }
-  const { errorCode: code } = await controlChannels.request(
-    metadata.controllerId,
-    resignReplicas,
-    0,
-    request,
-    requestOptions,
-  )
-  if (code !== errorCode.NONE) throw new Error(`the controller returned ${errorName(code)}`)
+    if (successor !== undefined) successors.set(replica, successor)
+  }
+  await resign(broker, successors)
 }
 
 /**

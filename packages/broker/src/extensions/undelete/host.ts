@@ -1,5 +1,6 @@
 import type { BackgroundTasks } from '../../background-tasks.ts'
-import type { ReplicaManager, ReplicationHost } from '../../replication/replica-manager.ts'
+import type { ReplicaManager } from '../../replication/replica-manager.ts'
+import type { ReplicationHost } from '../../replication/replication-host.ts'
 
 /** The parts of its broker that the code in this directory uses. */
 export interface UndeleteHost

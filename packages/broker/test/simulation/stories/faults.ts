@@ -97,7 +97,8 @@ export function faultsOn(stage: Stage): Steps {
 
 /**
  * Takes a snapshot of a log directory, and returns a function that reverts the stopped broker to it. That does
- * nothing until ZooKeeper has a later generation, because nobody could notice the older state.
+ * nothing until ZooKeeper has a later generation. Before that, only a replica that has the missing records can
+ * tell, and other faults may keep it away. `revertAfterCrash` covers such snapshots.
  */
 function reverting(stage: Stage, { id, machine: { disk } }: SimulatedBroker, folder: string): () => void {
   const revert = disk.snapshot(folder)
@@ -108,6 +109,30 @@ function reverting(stage: Stage, { id, machine: { disk } }: SimulatedBroker, fol
     stage.tell(`${folder} of broker ${id} is reverted`)
     revert()
   }
+}
+
+/**
+ * Reverts a broker of a healthy cluster to a snapshot that is a moment old, after a crash of all brokers, and
+ * starts it first. `work` sends requests.
+ */
+export async function revertAfterCrash(stage: Stage, work: () => void): Promise<void> {
+  const { world, cluster, premise } = stage
+  const { chance } = world
+  const victim = chance.pick(cluster.brokers)
+  const folder = chance.pick(premise.folders)
+  work()
+  await world.pass(chance.below(20))
+  stage.tell(`snapshot of ${folder} of broker ${victim.id}`)
+  const revert = victim.machine.disk.snapshot(folder)
+  for (let left = chance.between(1, 4); left > 0; left--) {
+    work()
+    await world.pass(chance.pick([5, 50]))
+  }
+  stage.tell(`power loss of all; broker ${victim.id} is reverted, and starts`)
+  for (const broker of cluster.brokers) broker.losePower()
+  revert()
+  victim.boot()
+  await world.pass(chance.pick([0, 3_000]))
 }
 
 /** Lets a follower of the ensemble fall behind for a moment, so that its clients read outdated znodes. */

@@ -3,7 +3,8 @@
  *
  * A long run with much traffic hides stuck states, because its next restart cures them before anybody looks.
  * A story draws only a few kinds of step, so that they meet often, and takes each step in the middle of the
- * work that the one before has caused. Then all faults end, and these invariants must hold:
+ * work that the one before has caused. Then all faults end. Some stories go on with a crash of all
+ * brokers and a reverted volume. In the end, these invariants must hold:
  *
  * - Every operation ends, a deleted topic can be undeleted, and all replicas get in sync without a restart.
  * - Every replica has every acknowledged record, unless it was deleted or compacted. No such record returns.
@@ -20,7 +21,7 @@ import { during, start } from '../../../../test-support/src/simulation/cluster.t
 import { Jobs } from '../jobs.ts'
 import type { Outcome } from '../scenario.ts'
 import { heal, recover } from './ending.ts'
-import { delayZooKeeperFollower, faultsOn, type Steps } from './faults.ts'
+import { delayZooKeeperFollower, faultsOn, revertAfterCrash, type Steps } from './faults.ts'
 import { Offsets } from './offsets.ts'
 import { createTopic, operationsOn } from './operations.ts'
 import { drawPremise } from './premise.ts'
@@ -44,6 +45,13 @@ export async function live(seed: number): Promise<Outcome> {
     const subject = await begin(stage, records)
     const events = await takeSteps(stage, records, subject)
     await recover(stage)
+    if (stage.premise.durability === 'default' && world.chance.happens(0.2)) {
+      await revertAfterCrash(stage, () => {
+        records.write()
+        subject?.act?.()
+      })
+      await recover(stage)
+    }
     const problems = [...(await records.check()), ...((await subject?.check()) ?? []), ...stage.failures]
     if (problems.length > 0) throw new Error(problems.join('\n'))
     return { steps: world.steps, events, acknowledged: records.acknowledgedCount }

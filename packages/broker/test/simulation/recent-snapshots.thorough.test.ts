@@ -1,0 +1,169 @@
+// All brokers crash, and the first to return leads. Its log is shorter than another one, and it cannot know why.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { JobQueue } from '@vivarium/kafka-client'
+import { buildBatch, errorCode, produce } from '@vivarium/kafka-protocol'
+import { type Scene, scene } from './deletion/scene.ts'
+
+/** A cluster whose partition `t-0` has its first record. */
+async function cluster(): Promise<Scene> {
+  const site = await scene(3, { 'min.insync.replicas': 2, 'replica.lag.time.max.ms': 30_000 })
+  await site.create([1, 2, 3])
+  await site.write({ a: '1' })
+  return site
+}
+
+const snapshotOf = (site: Scene, id: number) => site.server(id).machine.disk.snapshot('/kafka')
+
+async function crashAll(site: Scene): Promise<void> {
+  for (const broker of site.brokers) if (broker.isUp) broker.losePower()
+  await site.world.pass(5_000)
+}
+
+/** Sends one record, and resolves to the error code. */
+async function writeToLeader(site: Scene, leader: number, key: string, acks = 1): Promise<number> {
+  const record = { key: Buffer.from(key), value: Buffer.from('?'), timestampMs: site.cluster.clock.wallMs() }
+  const partitionData = [{ index: 0, records: buildBatch({ records: [record] }) }]
+  const request = { acks, timeoutMs: 1_000, topicData: [{ name: 't', partitionData }] }
+  const { responses } = await site.run(site.connect().broker(leader, produce, request))
+  return responses[0]!.partitionResponses[0]!.errorCode
+}
+
+/** Broker 1 is down, and has two records that it could not replicate. */
+async function clusterWithUnreplicatedRecords(): Promise<Scene> {
+  const site = await cluster()
+  site.world.partition([site.server(1).host], [site.server(2).host, site.server(3).host], false)
+  for (const key of ['x', 'y']) assert.equal(await writeToLeader(site, 1, key), 0)
+  await site.kill(1)
+  site.world.network.heal()
+  return site
+}
+
+async function recordsOnceInSync(site: Scene): Promise<string[]> {
+  await site.untilInSync([1, 2, 3])
+  await site.write({ z: '9' })
+  return (await site.read()).slice(0, -1)
+}
+
+const between: Record<string, (site: Scene) => Promise<unknown>> = {
+  'in the same leader epoch': async () => {},
+  'in a later leader epoch': site => site.kill(3),
+}
+
+for (const [when, happen] of Object.entries(between))
+  test(`a snapshot that is seconds old erases no record that was written ${when}`, async () => {
+    const site = await cluster()
+    const revert = snapshotOf(site, 1)
+    await happen(site)
+    await site.write({ b: '2', c: '3' })
+    await crashAll(site)
+    revert()
+    await site.boot(1)
+    await site.boot(2, 3)
+    assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2', 'c=3'])
+  })
+
+test('a snapshot of an empty log erases no record', async () => {
+  const site = await scene(3, { 'min.insync.replicas': 2 })
+  await site.create([1, 2, 3])
+  await site.world.pass(500)
+  const revert = snapshotOf(site, 1)
+  await site.write({ a: '1' })
+  await crashAll(site)
+  revert()
+  await site.boot(1)
+  await site.boot(2, 3)
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1'])
+})
+
+test('the longest log takes over, although a producer is waiting and a shorter one qualifies too', async () => {
+  const site = await cluster()
+  const revert = snapshotOf(site, 1)
+  await site.write({ b: '2' })
+  await site.kill(2)
+  await site.write({ c: '3' })
+  await crashAll(site)
+  revert()
+  await site.boot(1)
+  for (const id of [2, 3]) site.server(id).boot()
+  while ((await writeToLeader(site, 1, 'd', -1)) === errorCode.NOT_ENOUGH_REPLICAS) await site.world.pass(1)
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2', 'c=3'])
+})
+
+test('a follower that takes over has first deleted what the leader has deleted', async () => {
+  const site = await cluster()
+  await site.write({ b: '2' })
+  const revert = snapshotOf(site, 1)
+  await site.write({ c: '3' })
+  await crashAll(site)
+  revert()
+  await site.boot(1)
+  await site.run(site.logOn(1).deleteRecordsBefore(1))
+  await site.boot(2, 3)
+  assert.deepEqual(await recordsOnceInSync(site), ['b=2', 'c=3'])
+})
+
+/** Works for a while on the jobs of a queue, and returns their keys. */
+async function jobsWithin(site: Scene, durationMs: number): Promise<string[]> {
+  const queue = new JobQueue(site.connect(), { groupId: 'q', topics: ['t'] })
+  const keys: string[] = []
+  const work = queue.eachJob(({ key }) => keys.push(String(key)))
+  await site.world.pass(durationMs)
+  await site.run(Promise.all([queue.close(), work]))
+  return keys
+}
+
+test('a queue repeats no job whose record the leader lacks for a while', async () => {
+  // Broker 4 never crashes, and keeps the state of the group available.
+  const site = await scene(4, {
+    'offsets.topic.replication.factor': 4,
+    'share.coordinator.state.topic.replication.factor': 4,
+    'share.coordinator.state.topic.num.partitions': 1,
+    'share.coordinator.state.topic.min.isr': 1,
+  })
+  await site.create([1, 2, 3], { 'min.insync.replicas': '2' })
+  await site.write({ a: '1' })
+  const revert = snapshotOf(site, 1)
+  await site.write({ b: '2' })
+  assert.deepEqual(await jobsWithin(site, 10_000), ['a', 'b'])
+  for (const id of [3, 2, 1]) await site.kill(id)
+  revert()
+  await site.boot(1)
+  assert.deepEqual(await jobsWithin(site, 10_000), [])
+  await site.boot(2, 3)
+  await site.write({ c: '3' })
+  assert.deepEqual(await jobsWithin(site, 10_000), ['c'])
+})
+
+test('a broker that has merely crashed leads alone, and keeps what it has accepted since', async () => {
+  const site = await clusterWithUnreplicatedRecords()
+  await crashAll(site)
+  await site.boot(2)
+  assert.deepEqual([site.state()!.leader, await writeToLeader(site, 2, 'b')], [2, 0])
+  await site.boot(1, 3)
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=?'])
+  assert.equal(site.state()!.leader, 2)
+})
+
+test('a longer log that has diverged is truncated', async () => {
+  const site = await clusterWithUnreplicatedRecords()
+  await site.write({ b: '2' })
+  await crashAll(site)
+  await site.boot(2, 3)
+  await site.boot(1)
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2'])
+})
+
+test('a longer follower that crashes in the handover holds up writes only briefly', async () => {
+  const site = await clusterWithUnreplicatedRecords()
+  await crashAll(site)
+  await site.boot(2, 3)
+  const leader = site.server(site.state()!.leader)
+  site.server(1).boot()
+  await site.world.until('the handover begins', 10_000, () => leader.log.includes('offers t-0 to broker 1'))
+  site.server(1).kill()
+  const startMs = site.world.nowMs
+  await site.write({ b: '2' })
+  assert.ok(site.world.nowMs - startMs < 7_000)
+  assert.deepEqual(await site.read(), ['a=1', 'b=2'])
+})
