@@ -1,6 +1,46 @@
 import type { Breaches } from './breach.ts'
 
 export const replication: Breaches = {
+  'broker/src/replication/longer-followers.ts': [
+    {
+      right: 'return follower.hasWholeLog !== false',
+      wrong: 'return false',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'a snapshot that is seconds old',
+    },
+    {
+      right: 'epochs[at] === lastEpoch',
+      wrong: 'true',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'has diverged is truncated',
+    },
+    {
+      right: 'hasDeletedAll || (',
+      wrong: '(',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'a snapshot of an empty log',
+    },
+    {
+      right: 'return isYoung && ',
+      wrong: 'return false && ',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'the longest log takes over',
+    },
+    {
+      right: '!partition.endsAsAtStart || ',
+      wrong: '',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'keeps what it has accepted since',
+    },
+  ],
+  'broker/src/controller/eligible-leaders.ts': [
+    {
+      right: 'return isOvertaken ?',
+      wrong: 'return false ?',
+      test: 'broker/test/simulation/below-min-isr.thorough.test.ts',
+      title: 'is no longer eligible',
+    },
+  ],
   'broker/src/replication/outdated-followers.ts': [
     {
       right: 'this.#copying.get(id) !== expiredTombstones.revision',

@@ -57,3 +57,13 @@ export function afterLoss(present: Leadership, broker: number): Leadership | nul
     ? null
     : { ...present, eligibleLeaders: others, leaderEpoch }
 }
+
+/**
+ * Returns the state of a partition after min.insync.replicas may have changed, or null if nothing changes. If
+ * the ISR is now large enough, its leader commits records that the eligible replicas lack.
+ */
+export function afterMinIsrChange(present: Leadership, minIsr: number): Leadership | null {
+  const { leader, isr, eligibleLeaders, leaderEpoch } = present
+  const isOvertaken = leader !== -1 && isr.length >= minIsr && eligibleLeaders.length > 0
+  return isOvertaken ? { ...present, eligibleLeaders: [], leaderEpoch: leaderEpoch + 1 } : null
+}

@@ -13,7 +13,14 @@ import { children, type Deciding, inSlices, read, select, visitAll, write } from
 import { elect } from './elections.ts'
 import { adopt, bringAllOnline, bringOnline, cleanOnly } from './partition-states.ts'
 import { renewReassignments, resumeReassignments } from './reassignment.ts'
-import { moveReplicas, noteLosses, type Replica, removeFromIsr, replicasOf } from './replica-states.ts'
+import {
+  moveReplicas,
+  noteLosses,
+  noteLoweredMinIsr,
+  type Replica,
+  removeFromIsr,
+  replicasOf,
+} from './replica-states.ts'
 import { loadTopics } from './topic-changes.ts'
 import { deletionsRequested, markForDeletion, retryDeletions } from './topic-deletion.ts'
 
@@ -44,6 +51,7 @@ export function* takeOver(context: ControllerContext): Deciding<void> {
   yield* removeFromIsr(context, doubtful.restarted)
   // The brokers get these changes with their roles, below.
   yield* noteLosses(context, new ControlBatch(context), doubtful.unfit)
+  yield* noteLoweredMinIsr(context, new ControlBatch(context), context.partitions())
   yield* renewReassignments(context)
   yield* replaceLeaders(context)
   // All metadata is sent once, together with the first roles.

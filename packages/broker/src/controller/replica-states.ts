@@ -1,8 +1,13 @@
 import { pushTo } from '@vivarium/platform/internal/base'
 import type { ControlBatch } from './control-batch.ts'
-import type { ControlledPartition, ControllerContext, ReplicaStatus } from './controller-context.ts'
-import { type Deciding, inSlices, znodeCode } from './effects.ts'
-import { afterLoss } from './eligible-leaders.ts'
+import type {
+  ControlledPartition,
+  ControllerContext,
+  Leadership,
+  ReplicaStatus,
+} from './controller-context.ts'
+import { type Deciding, inSlices, select, znodeCode } from './effects.ts'
+import { afterLoss, afterMinIsrChange, minIsrOf } from './eligible-leaders.ts'
 import { needsRefresh, refresh, storeLeaderships } from './partition-states.ts'
 
 export interface Replica {
@@ -147,16 +152,50 @@ function* leaveIsr(
  * Updates the partition states for replicas whose machines went down. These replicas may have lost records,
  * and must not lead while a replica with all committed records exists.
  */
-export function* noteLosses(
+export function noteLosses(
   context: ControllerContext,
   batch: ControlBatch,
   replicas: readonly Replica[],
 ): Deciding<void> {
-  let left = replicas
+  const amendments = replicas.map(({ partition, broker }) => ({
+    partition,
+    amended: (present: Leadership) => afterLoss(present, broker),
+  }))
+  return amend(context, batch, amendments)
+}
+
+/** Ends the eligibility of the replicas without which a leader may now commit records. */
+export function* noteLoweredMinIsr(
+  context: ControllerContext,
+  batch: ControlBatch,
+  partitions: Iterable<ControlledPartition>,
+): Deciding<void> {
+  const affected = yield* select(partitions, ({ leadership }) => Boolean(leadership?.eligibleLeaders.length))
+  const minIsr = yield* minIsrOf(context, affected)
+  const amendments = affected.map(partition => ({
+    partition,
+    amended: (present: Leadership) => afterMinIsrChange(present, minIsr.get(partition.topic)!),
+  }))
+  yield* amend(context, batch, amendments)
+}
+
+interface Amendment {
+  partition: ControlledPartition
+  /** Returns null if nothing changes. */
+  amended: (present: Leadership) => Leadership | null
+}
+
+/** Stores the amended states, and tells the brokers. A state that has changed meanwhile is amended again. */
+function* amend(
+  context: ControllerContext,
+  batch: ControlBatch,
+  amendments: readonly Amendment[],
+): Deciding<void> {
+  let left = amendments
   for (let round = 0; left.length > 0 && round < 10; round++) {
-    const changes = left.flatMap(({ partition, broker }) => {
-      const next = partition.leadership === null ? null : afterLoss(partition.leadership, broker)
-      return next === null ? [] : [{ partition, broker, next }]
+    const changes = left.flatMap(({ partition, amended }) => {
+      const next = partition.leadership === null ? null : amended(partition.leadership)
+      return next === null ? [] : [{ partition, amended, next }]
     })
     const codes = yield* storeLeaderships(context, changes)
     for (const [index, { partition }] of changes.entries())

@@ -10,6 +10,9 @@ export const permission: Permission = { listed: eachTopic('Delete') }
 /**
  * Deletes the records before an offset by advancing the log start offset. Followers learn the new log start
  * offset with their next fetch, and the response waits until they have applied it.
+ *
+ * Below `min.insync.replicas`, a replica that is down stays eligible to lead, and would bring the records back.
+ * The leader then deletes them all the same, which frees its disk, but does not confirm it.
  */
 export default handler(deleteRecords, [0, 2], async (request, _context, broker) => ({
   topics: await Promise.all(
@@ -45,6 +48,8 @@ async function deleteBefore(
   const isReady = () => !partition.isLeader || partition.lowWatermark >= target
   const isInTime = await waitFor(partition, isReady, { clock: broker.clock, timeoutMs })
   if (!partition.isLeader) return refuse(errorCode.NOT_LEADER_OR_FOLLOWER)
+  if (target > 0 && partition.isr.length < partition.effectiveMinIsr)
+    return refuse(errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
   return {
     lowWatermark: partition.lowWatermark,
     errorCode: isInTime ? errorCode.NONE : errorCode.REQUEST_TIMED_OUT,
