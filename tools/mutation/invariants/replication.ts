@@ -27,7 +27,7 @@ export const replication: Breaches = {
       title: 'the longest log takes over',
     },
     {
-      right: '!partition.endsAsAtStart || ',
+      right: '!partition.isUnconfirmed || ',
       wrong: '',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
       title: 'keeps what it has accepted since',
@@ -122,6 +122,12 @@ export const replication: Breaches = {
     },
   ],
   'broker/src/replication/partition.ts': [
+    {
+      right: '!this.#hasFollowedInSync && ',
+      wrong: '',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'has taken over in a failover keeps',
+    },
     {
       right: '!this.isLeader || hasMissedEpoch',
       wrong: 'hasMissedEpoch',

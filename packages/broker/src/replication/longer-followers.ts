@@ -14,7 +14,7 @@
  * whole log qualifies for the ISR, so it joins as usual, and the leader then resigns in its favour.
  *
  * Invariants:
- * - This applies only while the leader's log ends where it did when the broker started.
+ * - This applies only while the leader's log is as the broker found it at its start, so no failover is delayed.
  * - Meanwhile the follower gets no records, and counts as having just the leader's log.
  * - Writes pause during a handover, because the first one would end it. The pause has a limit.
  */
@@ -73,7 +73,7 @@ export class LongerFollowers {
   /** Call this for a fetch from beyond the leader's log. Returns whether the follower must not truncate yet. */
   keepsRecords(partition: Partition, id: number, position: FollowerPosition): boolean {
     const { features, clock } = this.#broker
-    if (!partition.endsAsAtStart || !partition.followers.has(id) || !features.hasDiskRecovery) return false
+    if (!partition.isUnconfirmed || !partition.followers.has(id) || !features.hasDiskRecovery) return false
     const handover = this.#handoverOf(partition)
     const known = handover.followers.get(id)
     const isSameLog =
@@ -97,7 +97,7 @@ export class LongerFollowers {
   /** Whether a follower with more records may yet take over, before anything new can be committed. */
   mayBeOvertaken(partition: Partition): boolean {
     const isAlone = partition.isr.length < partition.effectiveMinIsr
-    return (partition.endsAsAtStart && isAlone) || this.pausesWritesTo(partition)
+    return (partition.isUnconfirmed && isAlone) || this.pausesWritesTo(partition)
   }
 
   stop(): void {
@@ -181,7 +181,7 @@ export class LongerFollowers {
 }
 
 function isCurrent({ partition, leaderEpoch }: Handover): boolean {
-  return partition.isLeader && partition.leaderEpoch === leaderEpoch && partition.endsAsAtStart
+  return partition.isLeader && partition.leaderEpoch === leaderEpoch && partition.isUnconfirmed
 }
 
 /** The longest follower with the whole log, once that is in the ISR. */

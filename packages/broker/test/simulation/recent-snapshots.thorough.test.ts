@@ -145,6 +145,17 @@ test('a broker that has merely crashed leads alone, and keeps what it has accept
   assert.equal(site.state()!.leader, 2)
 })
 
+test('a follower that has taken over in a failover keeps the partition, although it has had no record yet', async () => {
+  const site = await scene(3, { 'min.insync.replicas': 2, 'replica.lag.time.max.ms': 30_000 })
+  await site.create([1, 2, 3])
+  await site.world.pass(2_000)
+  site.world.partition([site.server(1).host], [site.server(2).host], false)
+  assert.equal(await writeToLeader(site, 1, 'x'), 0)
+  await site.world.pass(50)
+  await site.kill(1)
+  assert.deepEqual([site.state()!.leader, site.logOn(3).logEndOffset], [2, 0])
+})
+
 test('a longer log that has diverged is truncated', async () => {
   const site = await clusterWithUnreplicatedRecords()
   await site.write({ b: '2' })
