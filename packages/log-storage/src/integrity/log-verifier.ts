@@ -163,7 +163,11 @@ export class LogVerifier {
     if (found === null) await (await location.disk.open(files.path('log'), 'append-or-create')).close()
     const isComplete = (found?.sizeBytes ?? 0) >= sizeBytes
     const producers = isExcused || baseOffset < this.#log.cleanedTo ? null : await this.#producersAt(info)
-    const audit = new IndexAudit(baseOffset, indexes, producers)
+    const withProducers = new IndexAudit(baseOffset, indexes, producers)
+    // A compaction that is running, or was interrupted, has rewritten segments beyond `cleanedTo`. Their
+    // snapshots still list transactions whose batches and index entries are gone.
+    const ifRewritten = isCompacted && producers !== null ? new IndexAudit(baseOffset, indexes, null) : null
+    let hasDeleteHorizon = false
     const epochOf = (offset: number) => (isExcused ? -1 : this.#log.leaderEpochs.epochOf(offset))
     const provenOffset = await indexedEnd(location.disk, files)
     const survey = new Survey({
@@ -176,10 +180,14 @@ export class LogVerifier {
     })
     const visit = (batch: BatchCursor, position: number) => {
       survey.add(batch, position)
-      audit.add(batch, position)
+      withProducers.add(batch, position)
+      ifRewritten?.add(batch, position)
+      hasDeleteHorizon ||= batch.deleteHorizonMs !== null
     }
     await scanValid(files, sizeBytes, visit, afterChunk)
     const parts = survey.finish()
+    const isRewritten = ifRewritten !== null && (survey.hasGaps || hasDeleteHorizon)
+    const audit = isRewritten ? ifRewritten : withProducers
     const isIntact = !parts.some(isFlawed)
     if (isIntact && survey.hasGaps && !isCompacted) this.excused.add(info)
     const blocksReads = isIntact ? !audit.areTransactionsRight : indexes[2] === null
@@ -187,7 +195,13 @@ export class LogVerifier {
       audit.arePositionsRight && !blocksReads && audit.largestTimestampMs === largestTimestampMs
     const after = await readSnapshot(location, nextOffset)
     const next = this.#log.segments[this.#internals.catalogue.indexOf(nextOffset)]
-    if (isIntact && producers !== null && after === 'missing' && next?.baseOffset === nextOffset)
+    if (
+      isIntact &&
+      producers !== null &&
+      !isRewritten &&
+      after === 'missing' &&
+      next?.baseOffset === nextOffset
+    )
       this.#producersAtStart.set(next, producers)
     return { parts, blocksReads, isSound: isComplete && isIntact && areIndexesRight && after !== 'corrupt' }
   }
