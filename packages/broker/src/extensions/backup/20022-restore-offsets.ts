@@ -11,6 +11,7 @@ export { permission } from '../own-tool-requests.ts'
  * Restores a group's committed offsets for a topic, unless a topic with a different id has that name.
  *
  * In an undelete, an offset that the group still has for this topic is at least as new as a saved one, so it stays.
+ * It is written again, because another replica may have a tombstone for it that was never committed, and may yet lead.
  * A backup is restored into a live topic, whose offsets say nothing about the restored records, and are replaced.
  */
 export default forOwnTools(
@@ -20,9 +21,15 @@ export default forOwnTools(
     const stored = await broker.groups.offsets(groupId)
     if (typeof stored === 'number') return { errorCode: stored }
     const isUndelete = broker.metadata.topic(topic) === null || broker.keptTopics.reservations.has(topic)
-    const commits = offsets
-      .map(offset => ({ ...offset, topic, topicId, leaderEpoch: -1, isRestored: true }))
-      .filter(commit => !isUndelete || stored.of(groupId).get(partitionKey(commit))?.topicId !== topicId)
+    const commits = offsets.flatMap(saved => {
+      const commit = { ...saved, topic, topicId, leaderEpoch: -1, isRestored: true }
+      const key = partitionKey(commit)
+      const present = stored.of(groupId).get(key)
+      if (!isUndelete || present?.topicId !== topicId) return [commit]
+      const { offset, metadata, leaderEpoch } = present
+      // A new write would overrule the commit that is in progress.
+      return stored.isUnstable(groupId, key) ? [] : [{ ...commit, offset, metadata, leaderEpoch }]
+    })
     const code = await broker.groups.commit(groupId, commits)
     if (code === errorCode.NONE && broker.keptTopics.reservations.isReplacing(topic))
       rebalanceConsumers(broker, groupId, topic)

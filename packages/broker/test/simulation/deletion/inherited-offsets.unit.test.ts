@@ -130,3 +130,18 @@ test('an offset is stored in version 3, which every release of Apache Kafka sinc
   const [record] = decodeRecords(await run(readAll(brokers, log, 0)))
   assert.equal(record!.value!.readInt16BE(0), 3)
 })
+
+test('an undeleted topic keeps an offset whose tombstone was never committed, whichever replica leads later', async () => {
+  const site = await sceneWithOffset({ 'replica.lag.time.max.ms': 30_000 })
+  const { coordinator } = site
+  const follower = site.brokers.find(({ id }) => id !== coordinator.id && id !== site.controller()!.id)!
+  site.world.partition([coordinator.host], [follower.host], false)
+  await site.delete()
+  await site.kill(coordinator.id)
+  site.world.network.heal()
+  await site.kill(follower.id)
+  await site.boot(follower.id)
+  await site.undelete()
+  await site.boot(coordinator.id)
+  assert.deepEqual(await site.committed(), at(1))
+})
