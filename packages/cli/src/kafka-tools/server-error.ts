@@ -2,7 +2,7 @@ import { KafkaError, ServerError } from '@vivarium/kafka-client'
 import { type ErrorName, errorCode, errorName } from '@vivarium/kafka-protocol'
 import { ToolError } from '../tool/tool-error.ts'
 
-/** Apache's texts for error codes that brokers send without a message. */
+/** The texts for error codes that brokers send without a message. Most are Apache's. */
 const texts: Partial<Record<ErrorName, string>> = {
   UNKNOWN_SERVER_ERROR: 'The server experienced an unexpected error when processing the request.',
   OFFSET_OUT_OF_RANGE: 'The requested offset is not within the range of offsets maintained by the server.',
@@ -11,6 +11,8 @@ const texts: Partial<Record<ErrorName, string>> = {
     'There is no leader for this topic-partition as we are in the middle of a leadership election.',
   NOT_LEADER_OR_FOLLOWER: 'The broker is not the leader of this partition (any more).',
   REQUEST_TIMED_OUT: 'The request timed out.',
+  NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+    'The leader has made the change, but fewer than min.insync.replicas are in sync, so a failover can undo it. Start the other replicas, and try again.',
   COORDINATOR_LOAD_IN_PROGRESS: 'The coordinator is loading and hence cannot process requests.',
   COORDINATOR_NOT_AVAILABLE: 'The coordinator is not available.',
   NOT_COORDINATOR: 'This is not the correct coordinator.',
