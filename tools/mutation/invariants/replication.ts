@@ -1,6 +1,22 @@
 import type { Breaches } from './breach.ts'
 
 export const replication: Breaches = {
+  'broker/src/replication/outdated-logs.ts': [
+    {
+      right: '    this.#raiseWhenBrokersLeave()\n',
+      wrong: '',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'that has missed them too',
+    },
+  ],
+  'broker/src/replication/appends.ts': [
+    {
+      right: 'partition.isAloneSinceCrash && partition.isUnconfirmed',
+      wrong: 'false',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'with acks=1 waits for a second',
+    },
+  ],
   'broker/src/replication/longer-followers.ts': [
     {
       right: 'return follower.hasWholeLog !== false',
@@ -122,6 +138,12 @@ export const replication: Breaches = {
     },
   ],
   'broker/src/replication/partition.ts': [
+    {
+      right: 'this.isAloneSinceCrash = false',
+      wrong: '{}',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'accepts acks=1 alone, once',
+    },
     {
       right: '!this.#hasFollowedInSync && ',
       wrong: '',

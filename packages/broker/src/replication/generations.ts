@@ -3,8 +3,9 @@
  *
  * Such a directory looks intact, and may even have the mark of a graceful shutdown, so only a witness elsewhere
  * can tell. Each directory has a random id and a generation, in a file and in ZooKeeper. The broker raises both
- * when it registers, when it shuts down, and periodically. A directory is outdated if it is a whole step behind.
- * The periodic raise is half a step, so that snapshots of brokers and ZooKeeper need not be taken at one instant.
+ * when it registers, when it shuts down, when another broker leaves, and periodically. A directory is outdated if it
+ * is a whole step behind. The periodic raise is half a step, so that snapshots of brokers and ZooKeeper need not be
+ * taken at one instant.
  * The file also lists the broker's logs that are still in doubt, because a raise ends all other evidence of that.
  *
  *     .generation                   {"version":1,"id":"CgnvgtN1eMmb2F5D9JwXHg","generation":14,"inDoubt":[]}

@@ -16,7 +16,8 @@
  * Invariants:
  * - This applies only while the leader's log is as the broker found it at its start, so no failover is delayed.
  * - Meanwhile the follower gets no records, and counts as having just the leader's log.
- * - Writes pause during a handover, because the first one would end it. The pause has a limit.
+ * - Writes pause during a handover, because the first one would end it. The pause has a limit. For the same reason,
+ *   a leader that is alone after a crash applies `min.insync.replicas` to `acks=1` and `acks=0` too.
  */
 import { checkReplicas } from '@vivarium/kafka-protocol/internal'
 import { background, type Clock, type Log, sleep } from '@vivarium/platform'

@@ -15,6 +15,7 @@ import type { LogDirectory } from '@vivarium/log-storage'
 import { background, type Clock, type Disk, type Log, type Random, type Timer } from '@vivarium/platform'
 import { within } from '@vivarium/platform/internal/base'
 import type { BackgroundTasks } from '../background-tasks.ts'
+import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
 import type { ReplicaRole } from './control-requests.ts'
 import { Generations, halfStep, halfStepIntervalMs, wholeStep } from './generations.ts'
@@ -36,6 +37,7 @@ interface OutdatedLogsHost {
   readonly id: number
   readonly zookeeper: ZooKeeperSession
   readonly features: { comparesReplicas(controllerId: number): Promise<boolean> }
+  readonly metadata: Pick<MetadataCache, 'liveBrokers' | 'isAlive' | 'onUpdate'>
   readonly tasks: BackgroundTasks
   readonly clock: Clock
   readonly disk: Disk
@@ -86,11 +88,22 @@ export class OutdatedLogs {
   start(isRegistered: () => boolean): void {
     this.#isRegistered = isRegistered
     this.#raiseInBackground()
+    this.#raiseWhenBrokersLeave()
     this.#timer = this.#broker.tasks.every(
       'Raising the generations of the log directories',
       halfStepIntervalMs,
       () => this.#raise(halfStep),
     )
+  }
+
+  /** A broker that has left misses the next records, so it could not reveal that this one has lost them. */
+  #raiseWhenBrokersLeave(): void {
+    const { metadata } = this.#broker
+    let live = metadata.liveBrokers()
+    metadata.onUpdate(() => {
+      if (live.some(({ id }) => !metadata.isAlive(id))) this.#raiseInBackground()
+      live = metadata.liveBrokers()
+    })
   }
 
   /** Call this at a graceful shutdown, when the broker no longer leads. */

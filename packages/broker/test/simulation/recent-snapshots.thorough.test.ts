@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { JobQueue } from '@vivarium/kafka-client'
 import { buildBatch, errorCode, produce } from '@vivarium/kafka-protocol'
-import { type Scene, scene } from './deletion/scene.ts'
+import { firstPartition, type Scene, scene } from './deletion/scene.ts'
 
 /** A cluster whose partition `t-0` has its first record. */
 async function cluster(): Promise<Scene> {
@@ -47,7 +47,10 @@ async function recordsOnceInSync(site: Scene): Promise<string[]> {
 
 const between: Record<string, (site: Scene) => Promise<unknown>> = {
   'in the same leader epoch': async () => {},
-  'in a later leader epoch': site => site.kill(3),
+  'in a later leader epoch': async site => {
+    await site.reassign([2, 1, 3])
+    await site.run(site.admin.electLeaders([firstPartition]))
+  },
 }
 
 for (const [when, happen] of Object.entries(between))
@@ -80,10 +83,11 @@ test('the longest log takes over, although a producer is waiting and a shorter o
   const site = await cluster()
   const revert = snapshotOf(site, 1)
   await site.write({ b: '2' })
-  await site.kill(2)
+  const revertSecond = snapshotOf(site, 2)
   await site.write({ c: '3' })
   await crashAll(site)
   revert()
+  revertSecond()
   await site.boot(1)
   for (const id of [2, 3]) site.server(id).boot()
   while ((await writeToLeader(site, 1, 'd', -1)) === errorCode.NOT_ENOUGH_REPLICAS) await site.world.pass(1)
@@ -123,21 +127,59 @@ test('a queue repeats no job whose record the leader lacks for a while', async (
   })
   await site.create([1, 2, 3], { 'min.insync.replicas': '2' })
   await site.write({ a: '1' })
-  const revert = snapshotOf(site, 1)
+  const reverts = new Map([1, 2, 3].map(id => [id, snapshotOf(site, id)]))
   await site.write({ b: '2' })
   assert.deepEqual(await jobsWithin(site, 10_000), ['a', 'b'])
-  for (const id of [3, 2, 1]) await site.kill(id)
-  revert()
-  await site.boot(1)
+  for (const id of reverts.keys()) site.server(id).kill()
+  await site.world.pass(5_000)
+  const last = site.state()!.isr[0]!
+  reverts.get(last)!()
+  await site.boot(last)
   assert.deepEqual(await jobsWithin(site, 10_000), [])
-  await site.boot(2, 3)
+  await site.boot(...reverts.keys().filter(id => id !== last))
   await site.write({ c: '3' })
   assert.deepEqual(await jobsWithin(site, 10_000), ['c'])
 })
 
-test('a broker that has merely crashed leads alone, and keeps what it has accepted since', async () => {
-  const site = await clusterWithUnreplicatedRecords()
+test('a record with acks=1 waits for a second replica, instead of erasing what the snapshot lacks', async () => {
+  const site = await cluster()
+  const revert = snapshotOf(site, 1)
+  await site.write({ b: '2' })
   await crashAll(site)
+  revert()
+  await site.boot(1)
+  assert.equal(await writeToLeader(site, 1, 'x'), errorCode.NOT_ENOUGH_REPLICAS)
+  await site.boot(2, 3)
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2'])
+})
+
+test('a leader that has crashed accepts acks=1 alone, once another replica has been in sync', async () => {
+  const site = await cluster()
+  await crashAll(site)
+  await site.boot(1)
+  await site.boot(2)
+  await site.kill(2)
+  assert.equal(await writeToLeader(site, 1, 'b'), errorCode.NONE)
+})
+
+test('a snapshot erases no record if a replica that has missed them too returns before the one that has them', async () => {
+  const site = await cluster()
+  const revert = snapshotOf(site, 1)
+  await site.kill(3)
+  await site.write({ b: '2' })
+  await crashAll(site)
+  revert()
+  await site.boot(1)
+  await site.boot(3)
+  assert.equal(site.state()!.leader, -1)
+  await site.boot(2)
+  await site.write({ c: '3' })
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2', 'c=3'])
+})
+
+test('a broker that has merely restarted leads alone, and keeps what it has accepted since', async () => {
+  const site = await clusterWithUnreplicatedRecords()
+  for (const id of [3, 2]) await site.run(site.server(id).shutDown())
   await site.boot(2)
   assert.deepEqual([site.state()!.leader, await writeToLeader(site, 2, 'b')], [2, 0])
   await site.boot(1, 3)
