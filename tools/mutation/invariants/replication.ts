@@ -139,6 +139,12 @@ export const replication: Breaches = {
   ],
   'broker/src/replication/partition.ts': [
     {
+      right: 'state.isr.length > 1 && state.isr.includes(this.#options.brokerId)',
+      wrong: 'state.leader !== -1 && state.leader !== this.#options.brokerId',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'whose session was still open',
+    },
+    {
       right: 'this.isAloneSinceCrash = false',
       wrong: '{}',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { JobQueue } from '@vivarium/kafka-client'
 import { buildBatch, errorCode, produce } from '@vivarium/kafka-protocol'
+import { installBrokerSettings } from '../../../test-support/src/simulation/cluster.ts'
 import { firstPartition, type Scene, scene } from './deletion/scene.ts'
 
 /** A cluster whose partition `t-0` has its first record. */
@@ -151,6 +152,20 @@ test('a record with acks=1 waits for a second replica, instead of erasing what t
   assert.equal(await writeToLeader(site, 1, 'x'), errorCode.NOT_ENOUGH_REPLICAS)
   await site.boot(2, 3)
   assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2'])
+})
+
+test('a record with acks=1 waits too if a dead broker was elected first, whose session was still open', async () => {
+  const site = await cluster()
+  const { machine, host, settings } = site.server(3)
+  await site.kill(3)
+  installBrokerSettings(machine, 3, host, { ...settings, 'zookeeper.session.timeout.ms': 4_000 })
+  await site.boot(3)
+  for (const broker of site.brokers) broker.losePower()
+  await site.world.pass(2_000)
+  await site.boot(1)
+  await site.world.until('broker 1 leads', 5_000, () => site.state()!.leader === 1)
+  assert.match(site.server(1).log, /Follower t-0 with leader epoch \d+, ISR \[3\]$/m)
+  assert.equal(await writeToLeader(site, 1, 'x'), errorCode.NOT_ENOUGH_REPLICAS)
 })
 
 test('a leader that has crashed accepts acks=1 alone, once another replica has been in sync', async () => {
