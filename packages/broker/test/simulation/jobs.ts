@@ -314,9 +314,14 @@ export class Jobs {
 
   /**
    * Lets the workers finish their jobs once nobody writes new ones. Returns what was wrong. `added` are the
-   * partitions that were created after the group had begun.
+   * partitions that were created after the group had begun. The group may skip records whose deletion was requested,
+   * even if a failover has undone that deletion before it was confirmed.
    */
-  async check(partitions: readonly number[], added: readonly number[]): Promise<string[]> {
+  async check(
+    partitions: readonly number[],
+    added: readonly number[],
+    mayBeDeletedBefore = 0,
+  ): Promise<string[]> {
     const { world } = this.#cluster
     for (const worker of this.#workers) worker.isDiligent = true
     const missing = new Set<string>()
@@ -326,7 +331,8 @@ export class Jobs {
       // The group begins with the records that arrive after its first worker.
       const first = added.includes(partition) ? -1 : Math.min(...seen.map(key => Number(key.split('-')[1])))
       for (const offset of records.keys())
-        if (offset >= start && offset > first) missing.add(`${partition}-${offset}`)
+        if (offset >= Math.max(start, mayBeDeletedBefore) && offset > first)
+          missing.add(`${partition}-${offset}`)
     }
     const isDone = (key: string) => {
       const job = this.#ledger.jobs.get(key)

@@ -94,7 +94,7 @@ async function subjectOf(stage: Stage, records: Records): Promise<Subject | null
     case 'share groups': {
       const jobs = new Jobs(stage.cluster)
       await stage.world.until('the share group has begun', 30_000, () => jobs.hasBegun)
-      return { check: () => jobs.check([0], []) }
+      return { check: () => jobs.check([0], [], records.mayBeDeletedBefore) }
     }
   }
 }
