@@ -66,7 +66,11 @@ function isReplicated(stage: Stage): boolean {
   const replicas = stage.cluster.brokers.flatMap(server => replicaOn(server) ?? [])
   const led = replicas.find(({ isLeader }) => isLeader)
   if (!led?.isSettled || replicas.length !== 3) return false
-  return isWhole(stage.cluster) && replicas.every(({ log }) => log.logEndOffset === led.log.logEndOffset)
+  const { logStartOffset: start, logEndOffset: end } = led.log
+  return (
+    isWhole(stage.cluster) &&
+    replicas.every(({ log }) => log.logStartOffset >= start && log.logEndOffset === end)
+  )
 }
 
 function isConfigured(stage: Stage): boolean {
