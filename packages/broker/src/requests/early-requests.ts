@@ -1,4 +1,4 @@
-import type { UpdateMetadataRequest } from '@vivarium/kafka-protocol'
+import { type UpdateMetadataRequest, updateMetadataType } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, type Timer } from '@vivarium/platform'
 import { onlyIfBug } from '@vivarium/platform/internal/base'
 import { CloseConnection } from './late-requests.ts'
@@ -78,14 +78,17 @@ export class EarlyRequests {
   /**
    * Call this for each UpdateMetadata request. A broker that joins the cluster gets all metadata in one
    * request. A new controller, however, first sends only the list of brokers, and sends all topics later,
-   * which can take long in a large cluster.
+   * which can take long in a large cluster. Vivarium's controller marks that full list, which may be empty.
    */
   onMetadataUpdate({
+    type,
     topicStates,
     ungroupedPartitionStates,
-  }: Pick<UpdateMetadataRequest, 'topicStates' | 'ungroupedPartitionStates'>): void {
+  }: Pick<UpdateMetadataRequest, 'type' | 'topicStates' | 'ungroupedPartitionStates'>): void {
     if (this.#isClusterKnown || this.#isStopped) return
-    if (!this.#hasTopics || topicStates.length + ungroupedPartitionStates.length > 0) this.#serveAll()
+    const isWhole =
+      type === updateMetadataType.full || topicStates.length + ungroupedPartitionStates.length > 0
+    if (!this.#hasTopics || isWhole) this.#serveAll()
     else if (this.#timer === null) this.#scheduleRecheck()
   }
 

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { updateMetadataType } from '@vivarium/kafka-protocol'
 import { silentLog } from '@vivarium/platform'
 import { World } from '@vivarium/simulator'
 import { EarlyRequests } from '../../src/requests/early-requests.ts'
 
-const onlyBrokers = { topicStates: [], ungroupedPartitionStates: [] }
+const onlyBrokers = { type: updateMetadataType.partial, topicStates: [], ungroupedPartitionStates: [] }
 
 async function earlyRequests(topics: { exist: boolean | Error }) {
   const world = new World(1)
@@ -43,6 +44,12 @@ test('clients are served if the topics were deleted before the controller sent t
   topics.exist = false
   await world.pass(4_000)
   await waiting
+})
+
+test('clients are served at once if the full list is empty, because the last topic is being deleted', async () => {
+  const { requests } = await earlyRequests({ exist: true })
+  requests.onMetadataUpdate({ ...onlyBrokers, type: updateMetadataType.full })
+  assert.equal(requests.isClusterKnown, true)
 })
 
 test('clients of a new cluster are served as soon as the controller has sent the brokers', async () => {
