@@ -7,6 +7,7 @@ import type { Writer } from './writer.ts'
 const headroomBytes = 300_000
 /** Few runs last this long, for example while a backup waits for a broker that has lost power. */
 const headroomMs = 30_000
+const journalReleaseMs = 2_000
 
 /** Writes a large topic, and then gives each disk a size that leaves room for a few more of its replicas. */
 export async function setUpSmallDisks(scene: Scene, writer: Writer): Promise<void> {
@@ -34,7 +35,10 @@ export async function watchDisks(scene: Scene): Promise<void> {
     }
     for (const broker of fleet.cluster.brokers.filter(broker => fleet.isFull(broker))) {
       fleet.mayLackKeptLogs.add(broker.id)
-      if (!fleet.filled.has(broker) && !scene.events.has('full disk'))
+      if (fleet.filled.has(broker) || scene.events.has('full disk')) continue
+      // The copy of all replicas passes through the journal, which must then give that space back.
+      if (fleet.withNewDisk.has(broker.id)) await scene.pause(journalReleaseMs)
+      if (fleet.isFull(broker) && !fleet.filled.has(broker) && !scene.events.has('full disk'))
         scene.report(`planned operations have filled the disk of broker ${broker.id}`)
     }
     await scene.pause(200)
