@@ -285,6 +285,10 @@ export function complete(current: Transaction, nowMs: number): Transaction {
   return {
     ...current,
     ...successor(current),
+    // A coordinator that has loaded the ending transaction has no previous producer, but must recognize its retry.
+    ...(current.nextProducerId >= 0 && {
+      previous: { producerId: current.producerId, producerEpoch: lastEpoch },
+    }),
     nextProducerId: -1,
     status,
     partitions: noPartitions,

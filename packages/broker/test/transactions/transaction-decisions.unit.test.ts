@@ -116,6 +116,14 @@ test('in protocol 2 a producer gets a new id with the end of the transaction tha
   assert.equal(stored(decide.addPartitions(committed, next, ['orders 0'], 2, 0)).status, 'Ongoing')
 })
 
+test('a commit that uses up the last epoch can be retried after a change of coordinator', () => {
+  const last = { ...ongoing(), producerEpoch: decide.lastEpoch }
+  const committing = stored(decide.endWithNewEpoch(last, last, true, 901, 0))
+  // The stored record has no previous epoch.
+  const loaded = { ...committing, previous: { producerId: -1, producerEpoch: -1 } }
+  assert.equal(decide.endWithNewEpoch(decide.complete(loaded, 0), last, true, -1, 0), errorCode.NONE)
+})
+
 test('a producer with another id can neither extend nor end a transaction, even with the same epoch', () => {
   const open = ongoing()
   const stranger = { producerId: 5, producerEpoch: open.producerEpoch }
