@@ -99,6 +99,7 @@ export class DiskWatch {
 
   async #reclaim(directory: LogDirectory): Promise<void> {
     void directory.progress.probe()
+    directory.releaseJournal()
     for (const reclaim of this.#reclaimers) await reclaim(directory)
     for (const log of directory.partitions()) {
       log.retain()

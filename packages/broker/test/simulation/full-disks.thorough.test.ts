@@ -295,3 +295,26 @@ for (const [others, leftBytes] of [
     await during(world, 'all coordinators work again', work(2))
     assert.ok(world.nowMs - sinceMs < 10_000, `it took ${world.nowMs - sinceMs} ms`)
   })
+
+test('a full disk gets the space of its journal back within seconds', async () => {
+  const assignments = Array.from({ length: 8 }, () => [1, 2, 3])
+  const made = await clusterWithOrders(1, assignments, {
+    ...settings,
+    'log.flush.offset.checkpoint.interval.ms': 60_000,
+  })
+  const { world, cluster, client } = made
+  const { disk } = cluster.brokers[0]!.machine
+  const journalBytes = () =>
+    disk
+      .image()
+      .entries()
+      .reduce((sum, [path, { length }]) => sum + (path.includes('.journal') ? length : 0), 0)
+  await world.pass(2_000)
+  const write = (index: number) => client.write(1, 'orders', index, 'x'.repeat(5_000))
+  for (let n = 0; n < 10; n++)
+    await during(world, 'the writes end', Promise.all(assignments.keys().map(write)))
+  assert.ok(journalBytes() > 100_000)
+  disk.capacityBytes = disk.usedBytes
+  await world.pass(5_000)
+  assert.ok(journalBytes() < 10_000)
+})
