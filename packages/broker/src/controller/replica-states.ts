@@ -164,7 +164,7 @@ export function noteLosses(
   return amend(context, batch, amendments)
 }
 
-/** Ends the eligibility of the replicas without which a leader may now commit records. */
+/** Clears the eligible replicas where a lowered min.insync.replicas lets the leader commit records that they lack. */
 export function* noteLoweredMinIsr(
   context: ControllerContext,
   batch: ControlBatch,
