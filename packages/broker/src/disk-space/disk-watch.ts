@@ -99,7 +99,8 @@ export class DiskWatch {
 
   async #reclaim(directory: LogDirectory): Promise<void> {
     void directory.progress.probe()
-    directory.releaseJournal()
+    // The release syncs logs, and some file systems fail a sync for good if they have no space at all.
+    if (this.reserves.get(directory.path)!.freeBytes > 0) directory.releaseJournal()
     for (const reclaim of this.#reclaimers) await reclaim(directory)
     for (const log of directory.partitions()) {
       log.retain()

@@ -314,7 +314,7 @@ test('a full disk gets the space of its journal back within seconds', async () =
   for (let n = 0; n < 10; n++)
     await during(world, 'the writes end', Promise.all(assignments.keys().map(write)))
   assert.ok(journalBytes() > 100_000)
-  disk.capacityBytes = disk.usedBytes
+  disk.capacityBytes = disk.usedBytes + 2_000
   await world.pass(5_000)
   assert.ok(journalBytes() < 10_000)
 })
