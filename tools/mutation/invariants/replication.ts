@@ -57,7 +57,27 @@ export const replication: Breaches = {
       title: 'is no longer eligible',
     },
   ],
+  'broker/src/replication/committed-truncations.ts': [
+    {
+      right: 'first >= highWatermark',
+      wrong: 'first >= 0',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'saves and reports the acknowledged records',
+    },
+    {
+      right: 'first >= highWatermark',
+      wrong: 'first >= logEndOffset',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'records that were never committed',
+    },
+  ],
   'broker/src/replication/outdated-followers.ts': [
+    {
+      right: 'wasCompacted && diverging.endOffset === 0',
+      wrong: 'false && diverging.endOffset === 0',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'must copy a compacted partition again',
+    },
     {
       right: 'this.#copying.get(id) !== expiredTombstones.revision',
       wrong: '!this.#copying.has(id)',

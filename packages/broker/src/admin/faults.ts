@@ -3,7 +3,8 @@ import type { Broker } from '../broker.ts'
 import { lostRanges } from '../extensions/repair/repairs.ts'
 
 const maxStallMs = 1_500
-const repairedForMs = 300_000
+/** How long a fault that is over is still reported. */
+const recentMs = 300_000
 const maxReported = 100
 
 type Labels = Sample[0]
@@ -41,7 +42,7 @@ const faults: readonly {
     help: 'Whether a log is being repaired, or was repaired in the last five minutes.',
     find: ({ replicas: { disks }, repairs, clock }) => {
       if (disks.damaged.size > 0) return [{ state: 'unrepaired' }]
-      return clock.monotonicMs() - repairs.lastMs < repairedForMs ? [{ state: 'repaired' }] : []
+      return clock.monotonicMs() - repairs.lastMs < recentMs ? [{ state: 'repaired' }] : []
     },
     describe: ({ state }) =>
       `A disk has damaged some files, which are ${state}. The broker’s log lists the files.`,
@@ -59,6 +60,14 @@ const faults: readonly {
       ),
     describe: ({ topic, partition, offsets }) =>
       `Offsets ${offsets} of ${topic}-${partition} are damaged, and no good copy was found. See vivarium skip-damaged.`,
+  },
+  {
+    metric: 'vivarium_log_committed_records_truncated',
+    help: 'Whether a follower has truncated committed records in the last five minutes.',
+    find: ({ replicas, clock }) =>
+      clock.monotonicMs() - replicas.committedTruncations.lastMs < recentMs ? [{}] : [],
+    describe: () =>
+      'Acknowledged records were truncated, because their leader lacks them. The broker’s log names the files that have them.',
   },
   {
     metric: 'vivarium_share_group_job_failing',

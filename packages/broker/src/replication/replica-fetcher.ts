@@ -15,8 +15,10 @@ import { hasSpaceToFollow, mayAppendFetched, mayCopy } from '../disk-space/full-
 import { FailureStreak } from '../failure-streak.ts'
 import type { Release } from '../requests/block-pool.ts'
 import { byTopicId } from './by-topic-id.ts'
+import type { CommittedTruncations } from './committed-truncations.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
 import { hasNewGaps, incompleteBatchOffset, plausibleBatches } from './fetched-batches.ts'
+import { demandsNewCopy } from './outdated-followers.ts'
 import type { Partition } from './partition.ts'
 import { RefusedFetches } from './refused-fetches.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
@@ -70,6 +72,7 @@ export interface FetcherOptions {
   sendsBrokerEpoch: boolean
   throttle: ReplicationThrottle
   findRemotePart: FindRemotePart
+  committedTruncations: CommittedTruncations
 }
 
 type Fetched = FetchResponse['responses'][number]['partitions'][number]
@@ -322,7 +325,10 @@ export class ReplicaFetcher {
     if (divergingEpoch.epoch >= 0) {
       // A truncation rewrites checkpoints, so it can wait for space too.
       partition.lacksSpace = log.reserve?.isExhausted === true
-      this.#cut(followed, () => log.truncateDiverging(truncationOffset(log, divergingEpoch)))
+      const offset = truncationOffset(log, divergingEpoch)
+      const save = () => this.#options.committedTruncations.before(partition, offset)
+      const isRecopy = demandsNewCopy(log, divergingEpoch)
+      this.#cut(followed, () => log.truncateDiverging(offset, isRecopy ? undefined : save))
       return false
     }
     try {
@@ -459,6 +465,7 @@ export class ReplicaFetcher {
     if (!this.#plan.isFollowed(followed)) return
     this.#cut(followed, async () => {
       if (latest < log.logEndOffset) {
+        await this.#options.committedTruncations.before(partition, latest)
         await log.truncateTo(latest)
       } else if (earliest > log.logEndOffset) {
         await log.truncateFullyAndStartAt(earliest)

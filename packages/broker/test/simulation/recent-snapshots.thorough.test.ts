@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { JobQueue } from '@vivarium/kafka-client'
-import { buildBatch, errorCode, produce } from '@vivarium/kafka-protocol'
+import { buildBatch, decodeRecords, errorCode, produce } from '@vivarium/kafka-protocol'
 import { installBrokerSettings } from '../../../test-support/src/simulation/cluster.ts'
+import { faultDescriptions } from '../../src/admin/faults.ts'
 import { firstPartition, type Scene, scene } from './deletion/scene.ts'
 
 /** A cluster whose partition `t-0` has its first record. */
@@ -234,4 +235,107 @@ test('a longer follower that crashes in the handover holds up writes only briefl
   await site.write({ b: '2' })
   assert.ok(site.world.nowMs - startMs < 7_000)
   assert.deepEqual(await site.read(), ['a=1', 'b=2'])
+})
+
+/** The keys in the files in which a broker has saved records that it had to truncate. */
+function savedKeys(site: Scene, id: number): string[] {
+  return [...site.server(id).machine.disk.image()]
+    .filter(([path]) => path.endsWith('.truncated'))
+    .sort(([a], [b]) => a.localeCompare(b))
+    .flatMap(([, bytes]) =>
+      decodeRecords(Buffer.from(bytes))
+        .toArray()
+        .map(({ key }) => String(key)),
+    )
+}
+
+/**
+ * Broker 1 leads from a snapshot that was taken while broker 3 was down, and both accept a record before
+ * broker 2 returns. They cannot tell this from a crash after which broker 2 is lost for good.
+ */
+async function overwrite(site: Scene, records: Record<string, string>): Promise<void> {
+  await site.kill(3)
+  const revert = snapshotOf(site, 1)
+  await site.write(records)
+  await site.world.pass(6_000)
+  await crashAll(site)
+  revert()
+  await site.boot(1, 3)
+  await site.write({ x: '0' })
+}
+
+test('a follower saves and reports the acknowledged records that a reverted leader has overwritten', async () => {
+  const site = await scene(3, { 'min.insync.replicas': 2, 'log.segment.bytes': 1_500_000 })
+  await site.create([1, 2, 3])
+  await site.write({ a: '1', b: '2' })
+  const large = 'v'.repeat(700_000)
+  await overwrite(site, { c: large, d: large, e: large })
+  await site.boot(2)
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2', 'x=0'])
+  assert.deepEqual(savedKeys(site, 2), ['c', 'd', 'e'])
+  assert.match(
+    site.server(2).log,
+    /error.* from offset \d to 4\. Those before offset 5 are saved in \S+\.truncated/,
+  )
+  assert.match(faultDescriptions(site.server(2).broker!).join(), /Acknowledged records were truncated/)
+
+  await site.run(site.server(2).shutDown())
+  await site.boot(2)
+  assert.deepEqual(savedKeys(site, 2), ['c', 'd', 'e'])
+  assert.deepEqual(faultDescriptions(site.server(2).broker!), [])
+})
+
+test('a follower without space for the overwritten records says so, and catches up', async () => {
+  const site = await scene(3, {
+    'min.insync.replicas': 2,
+    'log.segment.bytes': 1_500_000,
+    'vivarium.disk.reserve.bytes': 60_000,
+  })
+  await site.create([1, 2, 3])
+  await site.write({ a: '1' })
+  await overwrite(site, { b: 'v'.repeat(900_000) })
+  const { disk } = site.server(2).machine
+  disk.capacityBytes = disk.usedBytes + 200_000
+  await site.boot(2)
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'x=0'])
+  assert.match(site.server(2).log, /error.* from offset 1 to 1\. They could not be saved/)
+})
+
+test('a topic that enables unclean elections gets no files of truncated records', async () => {
+  const site = await scene(3)
+  await site.create([1, 2], { 'unclean.leader.election.enable': 'true' })
+  await site.write({ a: '1' })
+  await site.kill(2)
+  await site.write({ b: '2' })
+  await site.run(site.server(1).shutDown())
+  await site.boot(2)
+  await site.write({ x: '0' })
+  await site.boot(1)
+  assert.match(site.server(1).log, /warn.*Truncating t-0 to offset 1 below high watermark 2/)
+  assert.deepEqual(savedKeys(site, 1), [])
+})
+
+test('records that were never committed are truncated without a file or a report', async () => {
+  const site = await clusterWithUnreplicatedRecords()
+  await site.write({ b: '2' })
+  await site.boot(1)
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2'])
+  assert.deepEqual([savedKeys(site, 1), faultDescriptions(site.server(1).broker!)], [[], []])
+})
+
+test('a follower that must copy a compacted partition again reports no loss', async () => {
+  const site = await scene(3, { 'min.insync.replicas': 2 })
+  const compacts = { 'delete.retention.ms': '0', 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' }
+  await site.create([1, 2, 3], { 'cleanup.policy': 'compact', ...compacts })
+  await site.write({ a: '1' })
+  await site.world.pass(1_000)
+  await site.run(site.server(3).shutDown())
+  for (const records of [{ a: null }, { b: '2' }, { c: '3' }, { d: '4' }]) {
+    await site.write(records)
+    await site.world.pass(2_000)
+  }
+  await site.boot(3)
+  await site.untilInSync([1, 2, 3])
+  assert.match(site.server(3).log, /Truncating to offset 0/)
+  assert.deepEqual([savedKeys(site, 3), faultDescriptions(site.server(3).broker!)], [[], []])
 })

@@ -23,7 +23,7 @@ export interface LogSummary {
 
 /** Any other file is a leftover that recovery must deal with. */
 const ordinaryName =
-  /^(\d{20}\.(log|index|timeindex|txnindex|snapshot|\d+\.damaged)|leader-epoch-checkpoint|partition\.metadata)$/
+  /^(\d{20}\.(log|index|timeindex|txnindex|snapshot|\d+\.(damaged|truncated))|leader-epoch-checkpoint|partition\.metadata)$/
 
 /**
  * Builds the state of a log from the summary that a graceful shutdown has written. Returns null if the

@@ -96,6 +96,7 @@ export type FaultKind =
   | 'log-damaged'
   | 'backup-never-succeeded'
   | 'log-unrepairable'
+  | 'records-truncated'
 
 /** A fault that a Vivarium broker reports about itself, with the labels of its metric. */
 export interface BrokerFault {

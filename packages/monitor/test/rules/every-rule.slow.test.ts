@@ -236,6 +236,7 @@ const scenes: Record<string, Scene> = {
   RebalanceWaiting: brokers({ faults: [{ kind: 'rebalance-waiting', labels: {} }] }),
   DiskHung: brokers({ faults: [{ kind: 'disk-hung', labels: { path: '/kafka' } }] }),
   LogDamaged: brokers({ faults: [{ kind: 'log-damaged', labels: { state: 'repaired' } }] }),
+  RecordsTruncated: brokers({ faults: [{ kind: 'records-truncated', labels: {} }] }),
   RecordsDamaged: brokers({
     faults: [{ kind: 'log-unrepairable', labels: { topic: 'orders', partition: '0', offsets: '51-53' } }],
   }),

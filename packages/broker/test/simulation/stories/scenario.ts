@@ -8,6 +8,7 @@
  *
  * - Every operation ends, a deleted topic can be undeleted, and all replicas get in sync without a restart.
  * - Every replica has every acknowledged record, unless it was deleted or compacted. No such record returns.
+ * - No follower has truncated committed records, of any topic.
  * - Every replica has the topic's stored configuration.
  * - Every transaction ends. Readers see the records and offsets of committed ones, and of no others.
  * - A group keeps its last committed offset, and has none from another topic of the same name.
@@ -53,6 +54,7 @@ export async function live(seed: number): Promise<Outcome> {
       await recover(stage)
     }
     const problems = [...(await records.check()), ...((await subject?.check()) ?? []), ...stage.failures]
+    problems.push(...truncationsOfCommittedRecords(stage))
     if (problems.length > 0) throw new Error(problems.join('\n'))
     return { steps: world.steps, events, acknowledged: records.acknowledgedCount }
   } catch (cause) {
@@ -145,6 +147,10 @@ function drawKinds({ world: { chance }, premise }: Stage, all: readonly string[]
   if (premise.subject === 'share groups') kinds = kinds.map(kind => kind.replace('or create', 'or undelete'))
   // A full disk erases the kept logs of deleted topics, by design.
   return kinds.some(kind => kind.startsWith('delete')) ? kinds.filter(kind => kind !== 'full disk') : kinds
+}
+
+function truncationsOfCommittedRecords({ cluster }: Stage): string[] {
+  return cluster.brokers.flatMap(({ log }) => log.match(/^.* below high watermark .*$/gm) ?? [])
 }
 
 function mergedLogs({ lines, cluster }: Stage): string {

@@ -30,6 +30,7 @@ const reasons: readonly (readonly [rules: RegExp, entry: RegExp])[] = [
   [/DiskFull$|^DiskReserveReached$/, /ENOSPC|No space left/i],
   [/^OfflineLogDir$/, /ENOSPC|No space left|EIO\b|Input\/output error|Stopping serving logs/i],
   [/^(LogDamaged|RecordsDamaged)$/, /corrupt|damaged/i],
+  [/^RecordsTruncated$/, /below high watermark/],
   [/^CertificateExpires/, /certificate.*expire/i],
   [/^SessionLost$/, /session.*(expired|timed out)/i],
   [/^UnrecoverableError$/, /unrecoverable/i],

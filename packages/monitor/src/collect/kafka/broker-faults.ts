@@ -16,6 +16,7 @@ const metricNames: Readonly<Record<FaultKind, string>> = {
   'backup-never-succeeded': 'vivarium_backup_never_succeeded',
   'log-damaged': 'vivarium_log_damaged',
   'log-unrepairable': 'vivarium_log_unrepairable',
+  'records-truncated': 'vivarium_log_committed_records_truncated',
 }
 const maxFaultsOfKind = 100
 

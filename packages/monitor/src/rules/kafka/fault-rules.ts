@@ -151,6 +151,24 @@ export const faultRules: readonly Rule[] = [
       summary: `Offsets ${offsets} of ${topic}-${partition} cannot be repaired. To skip them: vivarium skip-damaged --topic ${topic} --partition ${partition} --offsets ${offsets}`,
     }),
   ),
+  faultRule(
+    'records-truncated',
+    {
+      name: 'RecordsTruncated',
+      when: 'a follower has truncated acknowledged records in the last five minutes, because its leader lacks them',
+      severity: 'critical',
+      forSeconds: 0,
+      causes: [],
+      impact: null,
+      silencedBy: 'own process',
+      advice:
+        'The leader came from an unclean election, or from an older snapshot of its volume. The log of this broker names the files in which it has saved the records; see "Truncated records" in docs/guides/disks.md.',
+    },
+    (_, broker) => ({
+      labels: { broker },
+      summary: `${broker} has truncated acknowledged records that their leader lacks`,
+    }),
+  ),
   rule({
     name: 'BackgroundTaskFailed',
     when: 'a background task of a broker or a ZooKeeper server, such as replication, retention or a snapshot, has hit a bug',
