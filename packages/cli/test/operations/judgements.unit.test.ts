@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { ServerError } from '@vivarium/kafka-client'
+import { errorCode } from '@vivarium/kafka-protocol'
 import { examineBrokers, type PartitionFacts } from '../../src/commands/doctor/brokers.ts'
 import { examineClocks, examineEnsemble } from '../../src/commands/doctor/ensemble.ts'
 import type { Finding } from '../../src/commands/doctor/finding.ts'
+import { unexamined } from '../../src/commands/doctor/finding.ts'
 import { examineInternalTopics } from '../../src/commands/doctor/internal-topics.ts'
 import { examineRemoteStorage } from '../../src/commands/doctor/remote-storage.ts'
 import { activityBetween, type Sample } from '../../src/commands/top/activity.ts'
@@ -71,8 +74,15 @@ test('doctor advises starting the last in-sync replica, or mounting its volume i
       ({ subject }) => subject.includes('offline'),
     )!.fix!
   }
-  assert.match(fixWith([2]), /^start broker 2, which has all records\. Only .* --election-type unclean/)
+  assert.match(fixWith([2]), /^start broker 2, which had all records\. Only .* --election-type unclean/)
   assert.match(fixWith([1]), /^broker 1 is up, .* mount its volume .* --election-type unclean/)
+  assert.match(fixWith([1]), /; start broker 2, which may have all records too\. Only /)
+})
+
+test('doctor blames permissions only for a refusal', () => {
+  const fixFor = (code: number) => unexamined('groups', new ServerError(code, 'ListGroups'), 'the groups').fix
+  assert.equal(fixFor(errorCode.GROUP_AUTHORIZATION_FAILED), 'retry as a user who may read the groups')
+  assert.equal(fixFor(errorCode.COORDINATOR_NOT_AVAILABLE), 'retry when all partitions are available')
 })
 
 test('doctor warns of brokers whose disk is nearly full', () => {

@@ -90,12 +90,17 @@ function examineOffline(partitions: readonly PartitionFacts[], registered: Reado
   const inSync = [...new Set(offline.flatMap(({ isr }) => isr))]
   const down = inSync.filter(id => !registered.has(id))
   const withoutLog = inSync.filter(id => registered.has(id))
+  // One of these may be eligible to lead, which the metadata does not tell.
+  const others = [...new Set(offline.flatMap(({ replicas }) => replicas))].filter(
+    id => !registered.has(id) && !inSync.includes(id),
+  )
   const steps: string[] = []
-  if (down.length > 0) steps.push(`start broker ${down.join(' or ')}, which has all records`)
+  if (down.length > 0) steps.push(`start broker ${down.join(' and ')}, which had all records`)
   if (withoutLog.length > 0)
     steps.push(
       `broker ${withoutLog.join(' or ')} is up, but lacks the log that had all records: mount its volume or repair its disk, and restart it`,
     )
+  if (others.length > 0) steps.push(`start broker ${others.join(' and ')}, which may have all records too`)
   return [
     problem(
       countedWithVerb(offline.length, 'partition', ['is offline', 'are offline']),

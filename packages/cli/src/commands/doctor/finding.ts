@@ -1,4 +1,6 @@
+import type { KafkaError } from '@vivarium/kafka-client'
 import { counted } from '@vivarium/platform/internal/base'
+import { failureText } from '../../kafka-tools/server-error.ts'
 
 /** One result of an examination, in words. */
 export interface Finding {
@@ -13,6 +15,14 @@ export interface Finding {
 
 export function ok(subject: string, text: string): Finding {
   return { severity: 'ok', subject, text }
+}
+
+/** Reports an examination that has failed. `readable` names what its user must be allowed to read. */
+export function unexamined(subject: string, error: KafkaError, readable: string): Finding {
+  const fix = error.isRetriable
+    ? 'retry when all partitions are available'
+    : `retry as a user who may read ${readable}`
+  return warning(subject, `could not be examined: ${failureText(error)}`, fix)
 }
 
 export function warning(subject: string, text: string, fix: string): Finding {

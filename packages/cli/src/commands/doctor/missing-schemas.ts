@@ -2,7 +2,7 @@ import { Cluster, KafkaError, type TopicPartition } from '@vivarium/kafka-client
 import { offsetsOf, PartitionReader } from '@vivarium/kafka-client/internal'
 import { readStoredIds, type StoredIds } from '@vivarium/registry'
 import type { ClientSecurity } from '../../kafka-tools/client-security.ts'
-import { type Finding, problem, some, warning } from './finding.ts'
+import { type Finding, problem, some, unexamined } from './finding.ts'
 
 /**
  * Limits of the search for missing schemas. The search covers up to `maxPartitions` partitions. In each
@@ -34,13 +34,7 @@ export async function examineSchemas(bootstrapServers: string, security: ClientS
     return judge(await missingIn(cluster, partitions, stored))
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
-    return [
-      warning(
-        'schemas',
-        `could not be examined: ${error.message}`,
-        'retry as a user who may read all topics',
-      ),
-    ]
+    return [unexamined('schemas', error, 'all topics')]
   }
 }
 

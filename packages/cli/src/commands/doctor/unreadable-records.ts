@@ -13,8 +13,7 @@ import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { readAhead } from '@vivarium/platform/internal/base'
 import { committedOffsets, groupsOf } from '../../kafka-tools/groups.ts'
 import { leadersOf } from '../../kafka-tools/offsets.ts'
-import { failureText } from '../../kafka-tools/server-error.ts'
-import { type Finding, problem, warning } from './finding.ts'
+import { type Finding, problem, unexamined } from './finding.ts'
 
 const mostUnpackedBytes = 256 * 1024 * 1024
 /** Maximum number of partitions to examine, since each costs a request. */
@@ -49,13 +48,7 @@ export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
     // Other findings already report brokers that do not respond.
     if (error instanceof ConnectionError) return []
     if (!(error instanceof ServerError)) throw error
-    return [
-      warning(
-        'groups',
-        `could not be examined: ${failureText(error)}`,
-        'retry as a user who may read the groups and their topics',
-      ),
-    ]
+    return [unexamined('groups', error, 'the groups and their topics')]
   }
 }
 
