@@ -296,7 +296,7 @@ for (const [others, leftBytes] of [
     assert.ok(world.nowMs - sinceMs < 10_000, `it took ${world.nowMs - sinceMs} ms`)
   })
 
-test('a full disk gets the space of its journal back within seconds', async () => {
+test('a full disk gets the space of its journal back within a second', async () => {
   const assignments = Array.from({ length: 8 }, () => [1, 2, 3])
   const made = await clusterWithOrders(1, assignments, {
     ...settings,
@@ -315,6 +315,6 @@ test('a full disk gets the space of its journal back within seconds', async () =
     await during(world, 'the writes end', Promise.all(assignments.keys().map(write)))
   assert.ok(journalBytes() > 100_000)
   disk.capacityBytes = disk.usedBytes + 2_000
-  await world.pass(5_000)
+  await world.pass(1_200)
   assert.ok(journalBytes() < 10_000)
 })

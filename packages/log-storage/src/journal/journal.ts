@@ -236,8 +236,9 @@ export class Journal {
    */
   rotate(): void {
     this.#isStuck = false
+    const reusesFiles = this.#isBusy && this.#mayGrow
     this.#isRotationDue =
-      !this.#isBusy && Object.values(this.#halves ?? {}).some(({ file }) => file.hasContent)
+      !reusesFiles && Object.values(this.#halves ?? {}).some(({ file }) => file.hasContent)
     this.#isBusy = false
     if (this.#halves !== null && this.#halves.older.file.sizeBytes > 0)
       this.#prepare(() => this.#release({ erases: true }))
@@ -254,10 +255,12 @@ export class Journal {
     const { active, older } = this.#halves
     const isFull = active.file.sizeBytes > 0 && this.#isFull(active)
     if (!(isFull || this.#isRotationDue) || older.file.sizeBytes > 0) return
-    this.#isRotationDue = false
+    // A journal that rests will not reuse its files, so it gives back the space of both.
+    const isResting = !this.#mayGrow
+    this.#isRotationDue = isResting && older.file.hasContent
     this.#isBusy ||= isFull
     this.#halves = { active: older, older: active }
-    this.#prepare(() => this.#release({ erases: !isFull }))
+    this.#prepare(() => this.#release({ erases: isResting || !isFull }))
   }
 
   /** Runs `task` in the background, unless another is running. Only a device error stops the directory. */
