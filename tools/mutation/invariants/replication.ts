@@ -59,25 +59,19 @@ export const replication: Breaches = {
   ],
   'broker/src/replication/committed-truncations.ts': [
     {
-      right: 'first >= highWatermark',
-      wrong: 'first >= 0',
+      right: 'logStartOffset) < highWatermark',
+      wrong: 'logStartOffset) < 0',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
       title: 'saves and reports the acknowledged records',
     },
     {
-      right: 'first >= highWatermark',
-      wrong: 'first >= logEndOffset',
+      right: 'logStartOffset) < highWatermark',
+      wrong: 'logStartOffset) < Infinity',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
       title: 'records that were never committed',
     },
   ],
   'broker/src/replication/outdated-followers.ts': [
-    {
-      right: 'wasCompacted && diverging.endOffset === 0',
-      wrong: 'false && diverging.endOffset === 0',
-      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'must copy a compacted partition again',
-    },
     {
       right: 'this.#copying.get(id) !== expiredTombstones.revision',
       wrong: '!this.#copying.has(id)',

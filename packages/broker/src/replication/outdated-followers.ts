@@ -40,12 +40,6 @@ interface FollowerLog {
   readonly lastFetchedEpoch: number
 }
 
-/** Whether the divergence that a leader reports only tells this follower to copy the partition again. */
-export function demandsNewCopy(own: PartitionLog, diverging: { epoch: number; endOffset: number }): boolean {
-  const wasCompacted = own.config.cleanupPolicy.includes('compact') || own.cleanedTo > 0
-  return wasCompacted && diverging.endOffset === 0 && diverging.epoch === own.leaderEpochs.latest
-}
-
 export class OutdatedFollowers {
   readonly #log: PartitionLog
   /**

@@ -5,6 +5,7 @@ import {
   type FetchResponse,
   fetch,
   listOffsets,
+  offsetForLeaderEpoch,
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
 import { LogError, type RemotePart } from '@vivarium/log-storage'
@@ -15,10 +16,9 @@ import { hasSpaceToFollow, mayAppendFetched, mayCopy } from '../disk-space/full-
 import { FailureStreak } from '../failure-streak.ts'
 import type { Release } from '../requests/block-pool.ts'
 import { byTopicId } from './by-topic-id.ts'
-import type { CommittedTruncations } from './committed-truncations.ts'
+import { type CommittedTruncations, removesCommitted } from './committed-truncations.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
 import { hasNewGaps, incompleteBatchOffset, plausibleBatches } from './fetched-batches.ts'
-import { demandsNewCopy } from './outdated-followers.ts'
 import type { Partition } from './partition.ts'
 import { RefusedFetches } from './refused-fetches.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
@@ -31,6 +31,7 @@ const fetchVersionWithNames = 12
 const listOffsetsVersion = 5
 /** First version that can return the leader's local log start offset. */
 const listLocalOffsetsVersion = 8
+const offsetForLeaderEpochVersion = 3
 const latestOffset = -1
 const earliestOffset = -2
 const earliestLocalOffset = -4
@@ -326,9 +327,7 @@ export class ReplicaFetcher {
       // A truncation rewrites checkpoints, so it can wait for space too.
       partition.lacksSpace = log.reserve?.isExhausted === true
       const offset = truncationOffset(log, divergingEpoch)
-      const save = () => this.#options.committedTruncations.before(partition, offset)
-      const isRecopy = demandsNewCopy(log, divergingEpoch)
-      this.#cut(followed, () => log.truncateDiverging(offset, isRecopy ? undefined : save))
+      this.#cut(followed, () => log.truncateDiverging(offset, () => this.#saveIfLost(followed, offset)))
       return false
     }
     try {
@@ -456,6 +455,19 @@ export class ReplicaFetcher {
     void done.then(() => this.#cuts.delete(partition))
   }
 
+  /**
+   * A compacted log also seems to diverge if this follower has missed a tombstone (`outdated-followers.ts`), or
+   * if compaction has left nothing of a leader epoch. The leader has then begun no other epoch at `offset`.
+   */
+  async #saveIfLost(followed: FollowedPartition, offset: number): Promise<void> {
+    const { partition } = followed
+    const { log } = partition
+    if (!removesCommitted(log, offset)) return
+    const wasCompacted = log.config.cleanupPolicy.includes('compact') || log.cleanedTo > 0
+    if (wasCompacted && (await this.#leaderEndOfEpoch(followed, log.leaderEpochs.latest)) > offset) return
+    await this.#options.committedTruncations.before(partition, offset)
+  }
+
   /** Handles a leader whose log ends before this one, or begins after it. */
   async #findRange(followed: FollowedPartition): Promise<void> {
     const { partition } = followed
@@ -508,6 +520,22 @@ export class ReplicaFetcher {
     if (result === undefined || result.errorCode !== errorCode.NONE)
       throw new Error(`the leader did not return its offsets (${errorName(result?.errorCode ?? -1)})`)
     return result.offset
+  }
+
+  async #leaderEndOfEpoch({ partition, leaderEpoch }: FollowedPartition, epoch: number): Promise<number> {
+    const { broker, channels, silenceMs } = this.#options
+    const asked = { partition: partition.partition, currentLeaderEpoch: leaderEpoch, leaderEpoch: epoch }
+    const response = await channels.request(
+      this.#leader,
+      offsetForLeaderEpoch,
+      offsetForLeaderEpochVersion,
+      { replicaId: broker.id, topics: [{ topic: partition.topic, partitions: [asked] }] },
+      { timeoutMs: silenceMs },
+    )
+    const result = response.topics[0]?.partitions[0]
+    if (result === undefined || result.errorCode !== errorCode.NONE)
+      throw new Error(`the leader did not return the end of an epoch (${errorName(result?.errorCode ?? -1)})`)
+    return result.endOffset
   }
 }
 

@@ -275,7 +275,7 @@ test('a follower saves and reports the acknowledged records that a reverted lead
   assert.deepEqual(savedKeys(site, 2), ['c', 'd', 'e'])
   assert.match(
     site.server(2).log,
-    /error.* from offset \d to 4\. Those before offset 5 are saved in \S+\.truncated/,
+    /error.* from offset \d to 4\. Offsets \d to 4 are saved in \S+\.truncated/,
   )
   assert.match(faultDescriptions(site.server(2).broker!).join(), /Acknowledged records were truncated/)
 
@@ -283,6 +283,15 @@ test('a follower saves and reports the acknowledged records that a reverted lead
   await site.boot(2)
   assert.deepEqual(savedKeys(site, 2), ['c', 'd', 'e'])
   assert.deepEqual(faultDescriptions(site.server(2).broker!), [])
+})
+
+test('a follower reports the loss of a whole compacted log, even if it has crashed soon after its start', async () => {
+  const site = await scene(3, { 'min.insync.replicas': 2, 'log.initial.task.delay.ms': 30_000 })
+  await site.create([1, 2, 3], { 'cleanup.policy': 'compact' })
+  await overwrite(site, { a: '1' })
+  await site.boot(2)
+  assert.deepEqual(await recordsOnceInSync(site), ['x=0'])
+  assert.deepEqual(savedKeys(site, 2), ['a'])
 })
 
 test('a follower without space for the overwritten records says so, and catches up', async () => {
