@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin, Cluster, TransactionalProducer } from '@vivarium/kafka-client'
 import { deleteTopics, errorCode, incrementalAlterConfigs, offsetCommit } from '@vivarium/kafka-protocol'
-import { brokerPort, during } from '../../../test-support/src/simulation/cluster.ts'
+import { brokerPort, during, type SimulatedBroker } from '../../../test-support/src/simulation/cluster.ts'
 import { type ClusterWithTopic, clusterWithOrders, createTopic } from './orders.ts'
 import { isWhole } from './replicas.ts'
 
@@ -296,25 +296,47 @@ for (const [others, leftBytes] of [
     assert.ok(world.nowMs - sinceMs < 10_000, `it took ${world.nowMs - sinceMs} ms`)
   })
 
+const withLongJournal = { ...settings, 'vivarium.journal.bytes': 1_000_000 }
+
+function journalBytesOf({ machine }: SimulatedBroker): number {
+  const files = machine.disk.image().entries()
+  return files.reduce((sum, [path, { length }]) => sum + (path.includes('.journal') ? length : 0), 0)
+}
+
 test('a full disk gets the space of its journal back within a second', async () => {
   const assignments = Array.from({ length: 8 }, () => [1, 2, 3])
   const made = await clusterWithOrders(1, assignments, {
-    ...settings,
+    ...withLongJournal,
     'log.flush.offset.checkpoint.interval.ms': 60_000,
   })
   const { world, cluster, client } = made
   const { disk } = cluster.brokers[0]!.machine
-  const journalBytes = () =>
-    disk
-      .image()
-      .entries()
-      .reduce((sum, [path, { length }]) => sum + (path.includes('.journal') ? length : 0), 0)
   await world.pass(2_000)
   const write = (index: number) => client.write(1, 'orders', index, 'x'.repeat(5_000))
-  for (let n = 0; n < 10; n++)
+  for (let n = 0; n < 20; n++)
     await during(world, 'the writes end', Promise.all(assignments.keys().map(write)))
-  assert.ok(journalBytes() > 100_000)
+  assert.ok(journalBytesOf(cluster.brokers[0]!) > 100_000)
   disk.capacityBytes = disk.usedBytes + 2_000
   await world.pass(1_200)
-  assert.ok(journalBytes() < 10_000)
+  assert.ok(journalBytesOf(cluster.brokers[0]!) < 10_000)
+})
+
+test('the journal takes less than half of the reserve at once, however many logs are written together', async () => {
+  const assignments = Array.from({ length: 8 }, () => [1, 2, 3])
+  const { world, cluster, client } = await clusterWithOrders(1, assignments, withLongJournal)
+  const [leader, , follower] = cluster.brokers as [SimulatedBroker, SimulatedBroker, SimulatedBroker]
+  const writeToAll = (value: string) =>
+    Promise.all(assignments.keys().map(index => client.write(1, 'orders', index, value)))
+  await during(world, 'the first writes end', writeToAll('x'))
+  await world.pass(2_000)
+
+  // The follower then gets the records of all partitions in one response.
+  world.partition([leader.host], [follower.host], true)
+  const writes = writeToAll('x'.repeat(10_000))
+  await world.pass(100)
+  world.network.heal()
+  await during(world, 'the writes end', writes)
+  await world.pass(500)
+  assert.equal(follower.broker!.replicas.partition('orders', 7)!.log.logEndOffset, 2)
+  assert.ok(journalBytesOf(follower) < settings['vivarium.disk.reserve.bytes'] / 2)
 })

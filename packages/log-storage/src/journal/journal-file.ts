@@ -53,7 +53,10 @@ export class JournalFile {
     const end = position + frame.length
     const buffers = [frame]
     if (end > this.#allocatedBytes) {
-      const spare = Buffer.alloc(Math.min(end, maxGrowthBytes))
+      // Spare blocks must not push a small disk into its reserve.
+      const affordableBytes = (this.#world.reserve?.reserveBytes || Number.POSITIVE_INFINITY) / 8
+      const spareSectors = Math.floor(Math.min(end, maxGrowthBytes, affordableBytes) / sectorBytes)
+      const spare = Buffer.alloc(spareSectors * sectorBytes)
       buffers.push(spare)
       this.#world.reserve?.consume(end + spare.length - this.#allocatedBytes)
       this.#allocatedBytes = end + spare.length

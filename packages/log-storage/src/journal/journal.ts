@@ -147,9 +147,17 @@ export class Journal {
     this.open()
     if (this.#halves === null || sizeBytes > maxCopyBytes || !this.#mayGrow) return false
     const frameBytes = this.#frame?.builder.sizeBytes ?? 0
-    if (!this.#isFull(this.#halves.active)) return frameBytes + sizeBytes <= maxFrameBytes
+    if (!this.#isFull(this.#halves.active)) return frameBytes + sizeBytes <= this.#maxFrameBytes
     this.#maintain()
     return false
+  }
+
+  /**
+   * A frame takes its space only when it is written. By then, copies of new replicas may have come within half a
+   * reserve of a full disk.
+   */
+  get #maxFrameBytes(): number {
+    return Math.min(maxFrameBytes, (this.#world.reserve?.reserveBytes || Number.POSITIVE_INFINITY) / 4)
   }
 
   #isFull({ file }: Half): boolean {
