@@ -18,7 +18,7 @@ import { alterKeptTopic, rebalance, reserveTopicName } from '@vivarium/kafka-pro
 import type { Cluster } from '../cluster/cluster.ts'
 import { partitionsOf, type TopicInfo } from '../cluster/known-topics.ts'
 import { offsetsOf } from '../cluster/log-offsets.ts'
-import { KafkaError } from '../common/errors.ts'
+import { KafkaError, ServerError } from '../common/errors.ts'
 import { findGroups, type ListedGroup } from './groups.ts'
 import { askAll, type KeptTopic, listKept, purge } from './kept-topics.ts'
 import { brokersWith, checked, commitRestored } from './own-requests.ts'
@@ -384,7 +384,12 @@ class Undelete {
     for (let at = 0; at < groups.length; at += concurrentCommits) {
       await this.#renewReservation()
       const batch = groups.slice(at, at + concurrentCommits)
-      await Promise.all(batch.map(group => commitRestored(this.#cluster, { ...group, topic, topicId })))
+      try {
+        await Promise.all(batch.map(group => commitRestored(this.#cluster, { ...group, topic, topicId })))
+      } catch (error) {
+        if (!(error instanceof ServerError && error.code === errorCode.TOPIC_ALREADY_EXISTS)) throw error
+        throw this.#refusal('another topic with the same name is being created or undeleted')
+      }
     }
   }
 

@@ -8,7 +8,7 @@ import { forOwnTools } from '../own-tool-requests.ts'
 export { permission } from '../own-tool-requests.ts'
 
 /**
- * Restores a group's committed offsets for a topic, unless a topic with a different id has that name.
+ * Restores a group's committed offsets for a topic, unless a topic with a different id has or claims that name.
  *
  * In an undelete, an offset that the group still has for this topic is at least as new as a saved one, so it stays.
  * It is written again, because another replica may have a tombstone for it that was never committed, and may yet lead.
@@ -20,6 +20,8 @@ export default forOwnTools(
       return { errorCode: errorCode.TOPIC_ALREADY_EXISTS }
     const stored = await broker.groups.offsets(groupId)
     if (typeof stored === 'number') return { errorCode: stored }
+    if (broker.metadata.topic(topic) === null && !broker.keptTopics.reservations.claim(topic, topicId))
+      return { errorCode: errorCode.TOPIC_ALREADY_EXISTS }
     const isUndelete = broker.metadata.topic(topic) === null || broker.keptTopics.reservations.has(topic)
     const commits = offsets.flatMap(saved => {
       const commit = { ...saved, topic, topicId, leaderEpoch: -1, isRestored: true }

@@ -5,6 +5,8 @@ import type { UndeleteHost } from './host.ts'
 
 const maxDurationMs = 60_000
 const maxReservations = 1_000
+/** An undelete creates its topic right after it has restored the offsets. */
+const claimMs = 3_000
 
 /**
  * The topic names that an undelete has reserved on this broker.
@@ -19,6 +21,8 @@ export class NameReservations {
   readonly #reservations = new Map<string, { replacedTopicId: string; expiry: Timer }>()
   /** The time on the monotonic clock until which each name was last reserved, even if it has been released. */
   readonly #untilMs = new Map<string, number>()
+  /** The topic whose offsets were last restored under each name, and when. */
+  readonly #claims = new Map<string, { topicId: string; atMs: number }>()
 
   constructor(broker: UndeleteHost) {
     this.#broker = broker
@@ -57,6 +61,20 @@ export class NameReservations {
     keepNewest(this.#untilMs, maxReservations)
     this.#reservations.set(name, { replacedTopicId, expiry })
     return errorCode.NONE
+  }
+
+  /**
+   * Returns whether offsets may be restored for this topic, which does not exist yet. Two topics of one name can be
+   * undeleted at once, and a group has only one offset for both, so the later undelete must wait.
+   */
+  claim(name: string, topicId: string): boolean {
+    const nowMs = this.#broker.clock.monotonicMs()
+    const last = this.#claims.get(name)
+    if (last !== undefined && last.topicId !== topicId && nowMs - last.atMs < claimMs) return false
+    this.#claims.delete(name)
+    this.#claims.set(name, { topicId, atMs: nowMs })
+    keepNewest(this.#claims, maxReservations)
+    return true
   }
 
   stop(): void {

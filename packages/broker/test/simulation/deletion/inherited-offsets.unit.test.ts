@@ -93,6 +93,24 @@ test('an undelete restores the offset of a transaction that ended after the dele
   assert.deepEqual(await site.committed(), at(2))
 })
 
+test('an undelete keeps its offsets, although an earlier topic of that name is being undeleted too', async () => {
+  const site = await sceneWithOffset()
+  await site.delete()
+  await site.createAgain()
+  await site.write({ c: '3', d: '4' })
+  await site.commit(2)
+  await site.delete()
+  const [earlier, later] = (await site.kept()).map(({ topicId }) => topicId) as [string, string]
+  const restore = (topicId: string, offset: number) =>
+    commitRestored(site.cluster, { groupId: 'g', topic: 't', topicId, offsets: at(offset) })
+  await site.run(restore(later, 2))
+  await site.run(assert.rejects(restore(earlier, 1), /TOPIC_ALREADY_EXISTS/))
+
+  // The first undelete is interrupted here, and the second one gets its turn.
+  await site.undelete(earlier)
+  assert.deepEqual(await site.committed(), at(1))
+})
+
 test('the restore of a backup replaces an offset that the group has committed in the target topic', async () => {
   const site = await sceneWithOffset()
   const { topicId } = site.controller()!.metadata.topic('t')!
