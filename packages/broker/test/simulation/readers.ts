@@ -37,6 +37,8 @@ interface Progress {
   readonly committed: Map<number, number>
   /** The offsets that were committed when the group had read everything. No later fetch may return less. */
   readonly ends: Map<number, number>
+  /** The highest log start offset to which a leader has sent a member. */
+  readonly toldStarts: Map<number, number>
   readonly problems: string[]
 }
 
@@ -69,7 +71,7 @@ abstract class Member extends ClusterClient {
   }
 
   async #read(coordinator: number, partitionIndex: number): Promise<void> {
-    const { history, read, committed, ends, problems } = this.#progress
+    const { history, read, committed, ends, toldStarts, problems } = this.#progress
     const end = ends.get(partitionIndex) ?? 0
     const topics = [{ name: topic, partitionIndexes: [partitionIndex] }]
     const answer = await this.ask(coordinator, offsetFetch, 7, { groupId, topics })
@@ -82,8 +84,11 @@ abstract class Member extends ClusterClient {
       problems.push(`the offset of ${topic}-${partitionIndex} has fallen from ${end} to ${from}`)
     const result = await this.fetch(leader, topic, partitionIndex, from, 0)
     let committedOffset = from
-    if (result?.errorCode === errorCode.OFFSET_OUT_OF_RANGE)
-      committedOffset = Math.max(from, (await this.startOffset(leader.id, topic, partitionIndex)) ?? 0)
+    if (result?.errorCode === errorCode.OFFSET_OUT_OF_RANGE) {
+      const start = (await this.startOffset(leader.id, topic, partitionIndex)) ?? 0
+      toldStarts.set(partitionIndex, Math.max(start, toldStarts.get(partitionIndex) ?? 0))
+      committedOffset = Math.max(from, start)
+    }
     for (const { offset, value } of decodeRecords(result?.records ?? Buffer.alloc(0))) {
       if (offset < from) continue
       history.read(topic, partitionIndex, offset, value!.toString().trim())
@@ -194,7 +199,14 @@ export class Readers {
 
   constructor(cluster: SimulatedCluster, history: History) {
     this.#cluster = cluster
-    this.#progress = { history, read: new Set(), committed: new Map(), ends: new Map(), problems: [] }
+    this.#progress = {
+      history,
+      read: new Set(),
+      committed: new Map(),
+      ends: new Map(),
+      toldStarts: new Map(),
+      problems: [],
+    }
     const Kind = cluster.world.chance.pick([ClassicMember, ConsumerMember])
     this.#members = [1, 2].map(id => new Kind(`member${id}`, `10.0.7.${id}`, cluster, this.#progress))
     this.#work = Promise.all(this.#members.map(member => member.run()))
@@ -216,17 +228,22 @@ export class Readers {
     return partitions.map(index => replicasOf(this.#cluster, topic, index).find(one => one.isLeader)!.log)
   }
 
-  /** Lets the group finish once nobody writes. Returns the records that it has skipped or forgotten. */
-  async check(partitions: readonly number[]): Promise<string[]> {
-    const { read, problems } = this.#progress
+  /**
+   * Lets the group finish once nobody writes. Returns the records that it has skipped or forgotten. A deletion that
+   * was requested, but never confirmed, may have taken effect on one leader alone.
+   */
+  async check(partitions: readonly number[], mayBeDeletedBefore = 0): Promise<string[]> {
+    const { read, toldStarts, problems } = this.#progress
     const logs = this.#logsOf(partitions)
     await this.catchUp(partitions)
     for (const member of this.#members) member.stop()
     await during(this.#cluster.world, 'the members have ended', this.#work)
-    for (const { name, partition, logStartOffset, logEndOffset } of logs)
-      for (let offset = logStartOffset; offset < logEndOffset; offset++)
+    for (const { name, partition, logStartOffset, logEndOffset } of logs) {
+      const deletedBefore = Math.min(mayBeDeletedBefore, toldStarts.get(partition) ?? 0)
+      for (let offset = Math.max(logStartOffset, deletedBefore); offset < logEndOffset; offset++)
         if (!read.has(`${partition} ${offset}`))
           problems.push(`the consumer group has skipped offset ${offset} of ${name}`)
+    }
     return problems
   }
 }

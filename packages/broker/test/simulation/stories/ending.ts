@@ -58,6 +58,7 @@ function isQuiet(stage: Stage): boolean {
     brokers.every(
       ({ isServing, broker }) => isServing && broker!.metadata.liveBrokers().length === brokers.length,
     )
+  if (brokers.some(({ machine }) => machine.disk.isHung)) return false
   if (!areUp || stage.controller === undefined || stage.pendingCount > 0 || stage.isDeleting) return false
   return stage.controller.broker!.rebalancer.status.state !== 'running'
 }
