@@ -19,6 +19,18 @@ export const replication: Breaches = {
   ],
   'broker/src/replication/longer-followers.ts': [
     {
+      right: ' || this.#awaitsSilentFollower(partition)',
+      wrong: '',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'waits for a live follower that is slow',
+    },
+    {
+      right: '    return nowMs - sinceMs < maxWaitMs\n',
+      wrong: '    return true\n',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'a live follower that never fetches',
+    },
+    {
       right: 'return follower.hasWholeLog !== false',
       wrong: 'return false',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',

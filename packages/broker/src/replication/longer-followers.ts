@@ -17,7 +17,8 @@
  * - This applies only while the leader's log is as the broker found it at its start, so no failover is delayed.
  * - Meanwhile the follower gets no records, and counts as having just the leader's log.
  * - Writes pause during a handover, because the first one would end it. The pause has a limit. For the same reason,
- *   a leader that is alone after a crash applies `min.insync.replicas` to `acks=1` and `acks=0` too.
+ *   a leader that is alone after a crash applies `min.insync.replicas` to `acks=1` and `acks=0` too, and briefly waits
+ *   with its first write until every live follower has fetched.
  */
 import { checkReplicas } from '@vivarium/kafka-protocol/internal'
 import { background, type Clock, type Log, sleep } from '@vivarium/platform'
@@ -61,6 +62,8 @@ export class LongerFollowers {
   readonly #log: Log
   readonly #failures: FailureStreak
   readonly #handovers = new Map<Partition, Handover>()
+  /** When a write to each recovered partition first had to wait for a silent follower. */
+  readonly #waitingSinceMs = new WeakMap<Partition, number>()
   #isWorking = false
   #isStopped = false
 
@@ -89,6 +92,18 @@ export class LongerFollowers {
   }
 
   pausesWritesTo(partition: Partition): boolean {
+    return this.#awaitsHandover(partition) || this.#awaitsSilentFollower(partition)
+  }
+
+  #awaitsSilentFollower(partition: Partition): boolean {
+    if (!partition.isRecovered || !partition.isUnconfirmed || !partition.hasSilentFollower) return false
+    const nowMs = this.#broker.clock.monotonicMs()
+    const sinceMs = this.#waitingSinceMs.get(partition) ?? nowMs
+    this.#waitingSinceMs.set(partition, sinceMs)
+    return nowMs - sinceMs < maxWaitMs
+  }
+
+  #awaitsHandover(partition: Partition): boolean {
     const handover = this.#handovers.get(partition)
     if (handover === undefined || !isCurrent(handover)) return false
     const isYoung = this.#broker.clock.monotonicMs() - handover.sinceMs < maxPauseMs

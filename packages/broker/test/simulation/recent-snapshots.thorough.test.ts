@@ -119,7 +119,8 @@ async function jobsWithin(site: Scene, durationMs: number): Promise<string[]> {
   return keys
 }
 
-test('a queue repeats no job whose record the leader lacks for a while', async () => {
+/** The brokers 1 to 3 have crashed, and `leader` is back alone, without the second of two jobs that are done. */
+async function queueWithRevertedLeader() {
   // Broker 4 never crashes, and keeps the state of the group available.
   const site = await scene(4, {
     'offsets.topic.replication.factor': 4,
@@ -137,8 +138,34 @@ test('a queue repeats no job whose record the leader lacks for a while', async (
   const last = site.state()!.isr[0]!
   reverts.get(last)!()
   await site.boot(last)
+  return { site, leader: last, followers: [...reverts.keys()].filter(id => id !== last) }
+}
+
+test('a queue repeats no job whose record the leader lacks for a while', async () => {
+  const { site, followers } = await queueWithRevertedLeader()
   assert.deepEqual(await jobsWithin(site, 10_000), [])
-  await site.boot(...reverts.keys().filter(id => id !== last))
+  await site.boot(...followers)
+  await site.write({ c: '3' })
+  assert.deepEqual(await jobsWithin(site, 10_000), ['c'])
+})
+
+test('a queue repeats no job if the leader hands over while it reads the state of the group', async () => {
+  const { site, leader, followers } = await queueWithRevertedLeader()
+  const queue = new JobQueue(site.connect(), { groupId: 'q', topics: ['t'] })
+  const work = queue.eachJob(() => assert.fail('all jobs are done'))
+  await site.world.pass(10_000)
+  const store = site.server(leader).broker!.shareStore
+  const ask = store.ask.bind(store)
+  const handedOver = Promise.withResolvers<void>()
+  store.ask = async (...request) => {
+    const answer = await ask(...request)
+    await handedOver.promise
+    return answer
+  }
+  await site.world.pass(2_000)
+  await site.run(Promise.all([queue.close(), work]))
+  await site.boot(...followers)
+  handedOver.resolve()
   await site.write({ c: '3' })
   assert.deepEqual(await jobsWithin(site, 10_000), ['c'])
 })
@@ -347,4 +374,42 @@ test('a follower that must copy a compacted partition again reports no loss', as
   await site.untilInSync([1, 2, 3])
   assert.match(site.server(3).log, /Truncating to offset 0/)
   assert.deepEqual([savedKeys(site, 3), faultDescriptions(site.server(3).broker!)], [[], []])
+})
+
+test('the first write after a crash waits for a live follower that is slow to fetch', async () => {
+  const site = await cluster()
+  await site.kill(3)
+  const revert = snapshotOf(site, 1)
+  await site.write({ b: '2' })
+  await crashAll(site)
+  revert()
+  await site.boot(1)
+  site.world.partition([site.server(1).host], [site.server(2).host], false)
+  await site.boot(2, 3)
+  assert.equal(await writeToLeader(site, 1, 'x', -1), errorCode.NOT_ENOUGH_REPLICAS)
+  site.world.network.heal()
+  await site.untilInSync([1, 2, 3])
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2'])
+})
+
+test('a live follower that never fetches holds up the first write after a crash only briefly', async () => {
+  const site = await cluster()
+  await crashAll(site)
+  await site.boot(1)
+  site.world.partition([site.server(1).host], [site.server(2).host], false)
+  await site.boot(2, 3)
+  const startMs = site.world.nowMs
+  await site.write({ b: '2' })
+  assert.ok(site.world.nowMs - startMs < 4_000)
+})
+
+test('a follower that is ahead takes none of its records for committed, because they may have diverged', async () => {
+  const site = await clusterWithUnreplicatedRecords()
+  await site.write({ b: '2' })
+  await site.run(site.admin.deleteRecords([{ ...firstPartition, offset: 1 }]))
+  await crashAll(site)
+  await site.boot(2, 3)
+  await site.boot(1)
+  assert.deepEqual(await recordsOnceInSync(site), ['b=2'])
+  assert.deepEqual(savedKeys(site, 1), [])
 })
