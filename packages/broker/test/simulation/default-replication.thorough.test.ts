@@ -232,3 +232,19 @@ test(
     assert.deepEqual(await copiesOf(scene, offsets), { replicas: 3, inSync: 3, minIsr: 2 })
   }),
 )
+
+test(
+  'the offsets get their third replica back if the drain is taken back before the controller has looked at them',
+  withBrokers(3, async scene => {
+    await scene.admin.createTopics([{ name: 't', replicationFactor: 1 }])
+    await commit(scene, 0)
+    const { id } = scene.brokers.find(({ broker }) => !broker!.controller.isActive)!
+    const ask = (action: string) =>
+      scene.cluster.controller(rebalance, { action, brokers: [id] }, ({ errorCode }) => [errorCode])
+    await ask('start')
+    await scene.waitFor(async () => (await copiesOf(scene, offsets)).replicas === 2, 1_900)
+    await ask('undrain')
+    await scene.sleep(20_000)
+    assert.deepEqual(await copiesOf(scene, offsets), { replicas: 3, inSync: 3, minIsr: 2 })
+  }),
+)

@@ -67,6 +67,9 @@ export class InternalReplicas {
   #schedule(undrained: readonly number[] = []): void {
     const { controller, clock, metadata } = this.#broker
     if (!controller.isActive) return this.#offered.clear()
+    // Otherwise the first look at a topic would take the work of the drain for an operator's choice.
+    for (const topic of undrained.length > 0 ? this.#topics : [])
+      this.#offered.set(topic, this.#offered.get(topic) ?? [])
     for (const [topic, ids] of this.#offered)
       this.#offered.set(
         topic,
