@@ -55,8 +55,8 @@ export const replication: Breaches = {
       title: 'the longest log takes over',
     },
     {
-      right: '!partition.isUnconfirmed || ',
-      wrong: '',
+      right: 'if (!partition.isUnconfirmed || ',
+      wrong: 'if (',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
       title: 'keeps what it has accepted since',
     },
