@@ -327,7 +327,8 @@ export class ReplicaFetcher {
       // A truncation rewrites checkpoints, so it can wait for space too.
       partition.lacksSpace = log.reserve?.isExhausted === true
       const offset = truncationOffset(log, divergingEpoch)
-      this.#cut(followed, () => log.truncateDiverging(offset, () => this.#saveIfLost(followed, offset)))
+      const save = () => this.#saveIfLost(followed, offset, divergingEpoch.epoch)
+      this.#cut(followed, () => log.truncateDiverging(offset, save))
       return false
     }
     try {
@@ -459,12 +460,15 @@ export class ReplicaFetcher {
    * A compacted log also seems to diverge if this follower has missed a tombstone (`outdated-followers.ts`), or
    * if compaction has left nothing of a leader epoch. The leader has then begun no other epoch at `offset`.
    */
-  async #saveIfLost(followed: FollowedPartition, offset: number): Promise<void> {
+  async #saveIfLost(followed: FollowedPartition, offset: number, divergingEpoch: number): Promise<void> {
     const { partition } = followed
     const { log } = partition
     if (!removesCommitted(log, offset)) return
     const wasCompacted = log.config.cleanupPolicy.includes('compact') || log.cleanedTo > 0
-    if (wasCompacted && (await this.#leaderEndOfEpoch(followed, log.leaderEpochs.latest)) > offset) return
+    const { latest } = log.leaderEpochs
+    // The topic may have been compacted only while this follower was down.
+    const mayBeOutdated = offset === 0 && divergingEpoch === latest
+    if ((wasCompacted || mayBeOutdated) && (await this.#leaderEndOfEpoch(followed, latest)) > offset) return
     await this.#options.committedTruncations.before(partition, offset)
   }
 

@@ -362,14 +362,19 @@ test('records that were never committed are truncated without a file or a report
 test('a follower that must copy a compacted partition again reports no loss', async () => {
   const site = await scene(3, { 'min.insync.replicas': 2 })
   const compacts = { 'delete.retention.ms': '0', 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' }
-  await site.create([1, 2, 3], { 'cleanup.policy': 'compact', ...compacts })
+  await site.create([1, 2, 3], compacts)
   await site.write({ a: '1' })
   await site.world.pass(1_000)
   await site.run(site.server(3).shutDown())
+  const setPolicy = (policy: string) =>
+    site.run(site.admin.alterConfigs({ type: 'topic', name: 't' }, { 'cleanup.policy': policy }))
+  await setPolicy('compact')
   for (const records of [{ a: null }, { b: '2' }, { c: '3' }, { d: '4' }]) {
     await site.write(records)
     await site.world.pass(2_000)
   }
+  // The follower never learns that the topic was compacted.
+  await setPolicy('delete')
   await site.boot(3)
   await site.untilInSync([1, 2, 3])
   assert.match(site.server(3).log, /Truncating to offset 0/)
