@@ -21,6 +21,7 @@ export default handler(
     if (stale !== errorCode.NONE) return { errorCode: stale }
     // A new topic of the same name must inherit neither configuration nor committed offsets.
     const deleted = metadata.update(request)
+    for (const { topic, partition } of deleted) replicas.partition(topic, partition)?.keepMinIsr()
     for (const { topic } of deleted) {
       if (metadata.topic(topic) === null) configs.forgetTopic(topic)
     }

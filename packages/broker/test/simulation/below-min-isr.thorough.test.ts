@@ -69,3 +69,16 @@ test('a replica stays eligible when another setting changes', async () => {
   await site.boot(2)
   assert.deepEqual([site.state()!.leader, await site.read()], [2, ['a=1']])
 })
+
+test('a leader commits nothing alone between the news of its topic’s deletion and the end of its role', async () => {
+  const site = await scene(3)
+  await site.create([1, 2], { 'min.insync.replicas': '2' })
+  await site.write({ a: '1' })
+  await site.kill(2)
+  const { metadata, replicas } = site.server(1).broker!
+  const partition = replicas.partition('t', 0)!
+  const deleted = site.admin.deleteTopics(['t'])
+  await site.world.until('the leader has heard of the deletion', 5_000, () => metadata.topic('t') === null)
+  assert.deepEqual([partition.isr, partition.effectiveMinIsr], [[1], 2])
+  await site.run(deleted)
+})
