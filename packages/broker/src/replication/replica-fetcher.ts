@@ -4,8 +4,6 @@ import {
   errorName,
   type FetchResponse,
   fetch,
-  listOffsets,
-  offsetForLeaderEpoch,
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
 import { LogError, type RemotePart } from '@vivarium/log-storage'
@@ -19,6 +17,7 @@ import { byTopicId } from './by-topic-id.ts'
 import { type CommittedTruncations, removesCommitted } from './committed-truncations.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
 import { hasNewGaps, incompleteBatchOffset, plausibleBatches } from './fetched-batches.ts'
+import { earliestLocalOffset, earliestOffset, LeaderLookups, latestOffset } from './leader-lookups.ts'
 import type { Partition } from './partition.ts'
 import { RefusedFetches } from './refused-fetches.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
@@ -28,13 +27,6 @@ import { truncationOffset } from './truncation.ts'
 const fetchVersion = 15
 /** For older leaders, and topics without an id. */
 const fetchVersionWithNames = 12
-const listOffsetsVersion = 5
-/** First version that can return the leader's local log start offset. */
-const listLocalOffsetsVersion = 8
-const offsetForLeaderEpochVersion = 3
-const latestOffset = -1
-const earliestOffset = -2
-const earliestLocalOffset = -4
 /** How long the next request waits for logs that are still being written. */
 const writeWaitMs = 50
 /**
@@ -90,6 +82,7 @@ export class ReplicaFetcher {
   readonly #id: number
   readonly #options: FetcherOptions
   readonly #log: Log
+  readonly #lookups: LeaderLookups
   readonly #plan = new FetchPlan()
   /** Logs that are being truncated. */
   readonly #cuts = new Map<Partition, Promise<void>>()
@@ -111,6 +104,7 @@ export class ReplicaFetcher {
     this.#id = id
     this.#options = options
     this.#log = options.log
+    this.#lookups = new LeaderLookups(leader, options)
     this.#failures = new FailureStreak(options.clock, options.log)
     this.#refusals = new RefusedFetches(options.clock, options.log, this.#name)
   }
@@ -468,7 +462,7 @@ export class ReplicaFetcher {
     const { latest } = log.leaderEpochs
     // The topic may have been compacted only while this follower was down.
     const mayBeOutdated = offset === 0 && divergingEpoch === latest
-    if ((wasCompacted || mayBeOutdated) && (await this.#leaderEndOfEpoch(followed, latest)) > offset) return
+    if ((wasCompacted || mayBeOutdated) && (await this.#lookups.endOfEpoch(followed, latest)) > offset) return
     await this.#options.committedTruncations.before(partition, offset)
   }
 
@@ -476,8 +470,8 @@ export class ReplicaFetcher {
   async #findRange(followed: FollowedPartition): Promise<void> {
     const { partition } = followed
     const { log } = partition
-    const latest = await this.#leaderOffset(followed, latestOffset)
-    const earliest = await this.#leaderOffset(followed, earliestOffset)
+    const latest = await this.#lookups.offset(followed, latestOffset)
+    const earliest = await this.#lookups.offset(followed, earliestOffset)
     if (!this.#plan.isFollowed(followed)) return
     this.#cut(followed, async () => {
       if (latest < log.logEndOffset) {
@@ -495,8 +489,8 @@ export class ReplicaFetcher {
   /** Handles a leader that has the next records only in remote storage. This replica skips them, too. */
   async #startAfterRemotePart(followed: FollowedPartition): Promise<void> {
     const { partition } = followed
-    const localStartOffset = await this.#leaderOffset(followed, earliestLocalOffset)
-    const startOffset = await this.#leaderOffset(followed, earliestOffset)
+    const localStartOffset = await this.#lookups.offset(followed, earliestLocalOffset)
+    const startOffset = await this.#lookups.offset(followed, earliestOffset)
     const { findRemotePart } = this.#options
     const { endOffset, ...remote } = await findRemotePart(partition, {
       leader: this.#leader,
@@ -507,39 +501,6 @@ export class ReplicaFetcher {
       await partition.log.truncateFullyAndStartAt(endOffset, { startOffset, ...remote })
       partition.followHighWatermark(endOffset)
     })
-  }
-
-  async #leaderOffset({ partition, leaderEpoch }: FollowedPartition, timestamp: number): Promise<number> {
-    const { broker, channels, silenceMs } = this.#options
-    const { topic, partition: partitionIndex } = partition
-    const asked = { partitionIndex, currentLeaderEpoch: leaderEpoch, timestamp }
-    const response = await channels.request(
-      this.#leader,
-      listOffsets,
-      timestamp === earliestLocalOffset ? listLocalOffsetsVersion : listOffsetsVersion,
-      { replicaId: broker.id, topics: [{ name: topic, partitions: [asked] }] },
-      { timeoutMs: silenceMs },
-    )
-    const result = response.topics[0]?.partitions[0]
-    if (result === undefined || result.errorCode !== errorCode.NONE)
-      throw new Error(`the leader did not return its offsets (${errorName(result?.errorCode ?? -1)})`)
-    return result.offset
-  }
-
-  async #leaderEndOfEpoch({ partition, leaderEpoch }: FollowedPartition, epoch: number): Promise<number> {
-    const { broker, channels, silenceMs } = this.#options
-    const asked = { partition: partition.partition, currentLeaderEpoch: leaderEpoch, leaderEpoch: epoch }
-    const response = await channels.request(
-      this.#leader,
-      offsetForLeaderEpoch,
-      offsetForLeaderEpochVersion,
-      { replicaId: broker.id, topics: [{ topic: partition.topic, partitions: [asked] }] },
-      { timeoutMs: silenceMs },
-    )
-    const result = response.topics[0]?.partitions[0]
-    if (result === undefined || result.errorCode !== errorCode.NONE)
-      throw new Error(`the leader did not return the end of an epoch (${errorName(result?.errorCode ?? -1)})`)
-    return result.endOffset
   }
 }
 
