@@ -17,7 +17,7 @@ export async function recover(stage: Stage): Promise<void> {
   heal(stage)
   await settle(stage)
   if (stage.topicId === null) {
-    stage.request('undelete', undeleteTopic(stage))
+    stage.request('undelete', undeleteTopic(stage, { mustSucceed: true }))
     await settle(stage)
     if (stage.topicId === null) throw new Error('the topic could not be undeleted')
   }

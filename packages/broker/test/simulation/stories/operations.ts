@@ -94,9 +94,16 @@ export async function createTopic(stage: Stage, controller: number): Promise<num
   return (await stage.client().ask(controller, createTopics, 5, { topics, timeoutMs }))?.topics[0]?.errorCode
 }
 
-export function undeleteTopic(stage: Stage): Promise<string> {
+/**
+ * Undeletes one of the kept topics. With `mustSucceed`, it passes over a topic that has neither a log nor an
+ * acknowledged record, because its brokers may have failed before they created its logs.
+ */
+export function undeleteTopic(stage: Stage, { mustSucceed = false } = {}): Promise<string> {
   return stage.withKafkaClient(async cluster => {
-    const kept = await listKept(cluster, topic)
+    const kept = (await listKept(cluster, topic)).filter(
+      ({ topicId, partitions }) =>
+        !mustSucceed || partitions[0]!.isr.length > 0 || stage.topicsWithRecords.has(topicId),
+    )
     if (kept.length === 0) return 'no topic is kept'
     const chosen = stage.world.chance.pick(kept)
     // An added partition may never have had a log, which no broker can tell from a lost one.

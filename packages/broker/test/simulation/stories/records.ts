@@ -58,6 +58,7 @@ export class Records {
     const result = answer?.responses[0]?.partitionResponses[0]
     if (result?.errorCode !== errorCode.NONE) return result?.errorCode
     sent.position = { topicId: topicId(), offset: result.baseOffset }
+    this.#stage.topicsWithRecords.add(sent.position.topicId)
     return `offset ${result.baseOffset}`
   }
 

@@ -29,6 +29,8 @@ export class Stage {
   readonly cluster: SimulatedCluster
   readonly failures: readonly string[]
   readonly lines: string[] = []
+  /** The ids of the topics in which a record has been acknowledged. */
+  readonly topicsWithRecords = new Set<string | null>()
   /** The number of requests that have neither been answered nor timed out. */
   pendingCount = 0
   isLosingResponses = false
