@@ -122,6 +122,11 @@ export async function readAll(brokers: readonly SimulatedBroker[], log: Log, sta
       at < log.localLogStartOffset
         ? ((await readRemote(at))?.bytes ?? Buffer.alloc(0))
         : Buffer.concat(await log.read(at, options.maxBytes, log.logEndOffset))
+    // A new leader may have spread a deletion that it could not confirm before.
+    if (read.length === 0 && at < log.logStartOffset) {
+      at = log.logStartOffset
+      continue
+    }
     assert.ok(read.length > 0, `${log.name} can be read at ${at}`)
     const first = at
     // A remote segment may begin with a batch that another one has, too.
