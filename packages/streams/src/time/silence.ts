@@ -28,7 +28,9 @@ export class Silence {
     if (this.#ordinary.timeMs < 0) return true
     this.#firstFuture ??= { timeMs: futureMs, atMs: nowMs }
     const first = this.#firstFuture
-    const silenceMs = Math.min(Math.max(3 * this.#pauseMs, minSilenceMs), maxSilenceMs)
+    // A time that the clock has reached since would be ordinary, if its record were read now.
+    const longestMs = futureMs <= nowMs ? minSilenceMs : maxSilenceMs
+    const silenceMs = Math.min(Math.max(3 * this.#pauseMs, minSilenceMs), longestMs)
     if (nowMs - this.#ordinary.atMs < silenceMs) return false
     if (nowMs - this.#future.atMs >= silenceMs) return true
     // Only future records arrive. Either this machine's clock is behind, or a program invents its timestamps.
