@@ -34,12 +34,30 @@ async function settle(stage: Stage): Promise<void> {
     )
   }
   await recovery().catch(async error => {
-    const waiting = partitionsWaitingForUncreatedLogs(stage.cluster)
+    const waiting = [...partitionsWaitingForUncreatedLogs(stage.cluster), ...revertedAfterLoneUndelete(stage)]
     if (waiting.length === 0) throw error
-    stage.tell('unclean election, for a log that was never created')
+    stage.tell('unclean election, for a log that was never created, or was the only one after an undelete')
     await during(stage.world, 'the unclean election is over', stage.client().electUncleanly(waiting))
     await recovery()
   })
+}
+
+/**
+ * The story's partition, if it was undeleted while only one of its brokers was up, and that broker has been reverted
+ * before another could catch up. No replica is then known to have all records, so the manual asks for an unclean
+ * election. The story's records must survive it.
+ */
+function revertedAfterLoneUndelete({
+  cluster,
+  controller,
+  hasLoneUndelete,
+}: Stage): { topic: string; index: number }[] {
+  const state = controller?.broker?.metadata.partition(topic, 0)
+  if (state?.leader !== -1 || state.isr.length !== 1 || !hasLoneUndelete) return []
+  const { log } = cluster.brokers[state.isr[0]! - 1]!
+  return log.includes(`does not lead ${topic}-0, because its log is from an older snapshot`)
+    ? [{ topic, index: 0 }]
+    : []
 }
 
 /** These conditions cost too much to check after every event. */
@@ -48,10 +66,12 @@ async function poll({ world, failures }: Stage, what: string, isSo: () => boolea
     if (world.nowMs > endMs || failures.length > 0) throw new Error(`timed out waiting until ${what}`)
 }
 
-/** Also starts the servers that are down. A failed directory is used again only after a restart. */
+/** Also starts the servers that are down. A failed directory or replica is used again only after a restart. */
 function isQuiet(stage: Stage): boolean {
   const { brokers, ensemble } = stage.cluster
-  for (const broker of brokers) if (hasFailedDirectory(broker)) broker.kill()
+  for (const server of brokers)
+    if (hasFailedDirectory(server) || (server.isServing && stage.withFailedReplica.has(server.broker!)))
+      server.kill()
   for (const server of [...ensemble.members, ...brokers]) if (!server.isUp) server.boot()
   const areUp =
     ensemble.members.every(({ isServing }) => isServing) &&

@@ -108,6 +108,8 @@ export function undeleteTopic(stage: Stage, { mustSucceed = false } = {}): Promi
     const chosen = stage.world.chance.pick(kept)
     // An added partition may never have had a log, which no broker can tell from a lost one.
     const isPartial = chosen.partitions[0]!.isr.length > 0
+    const { isr, eligibleLeaders } = chosen.partitions[0]!
+    stage.hasLoneUndelete = isr.length + eligibleLeaders.length === 1
     const { notices } = await undelete(cluster, chosen, { isPartial })
     return ['done.', ...notices].join(' ')
   })

@@ -31,8 +31,12 @@ export class Stage {
   readonly lines: string[] = []
   /** The ids of the topics in which a record has been acknowledged. */
   readonly topicsWithRecords = new Set<string | null>()
+  /** The broker processes in which an I/O error has kept a replica from taking its role. */
+  readonly withFailedReplica = new WeakSet<KafkaBroker>()
   /** The number of requests that have neither been answered nor timed out. */
   pendingCount = 0
+  /** Whether the last undelete has found only one complete replica of the partition. */
+  hasLoneUndelete = false
   isLosingResponses = false
   #zookeeperWrites = 0
   #clientCount = 0
@@ -48,7 +52,13 @@ export class Stage {
     this.failures = unprovokedFailures(this.cluster)
     const store = premise.shape === 'tiered' ? new SimulatedStore(world) : null
     for (const server of this.cluster.brokers) {
-      const { onCreated } = server
+      const { onCreated, onError } = server
+      server.onError = (message, error) => {
+        onError(message, error)
+        const isProvoked = (error as NodeJS.ErrnoException).code === 'EIO'
+        if (isProvoked && message.endsWith('could not take its role') && server.broker)
+          this.withFailedReplica.add(server.broker)
+      }
       server.remoteStore = store
       server.onCreated = broker => {
         onCreated(broker)
