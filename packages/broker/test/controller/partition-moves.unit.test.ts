@@ -7,7 +7,13 @@ import type { ControlRequest, Deciding } from '../../src/controller/effects.ts'
 import { takeOver } from '../../src/controller/failover.ts'
 import { alterReassignment, reassign, reassignmentRequested } from '../../src/controller/reassignment.ts'
 import { deletionsRequested, replicasRemoved } from '../../src/controller/topic-deletion.ts'
-import { paths, readTopic, writeTopic } from '../../src/metadata/zookeeper-layout.ts'
+import {
+  paths,
+  readTopic,
+  writeConfig,
+  writePartitionState,
+  writeTopic,
+} from '../../src/metadata/zookeeper-layout.ts'
 import { ask, cluster, kill } from '../controller-world.ts'
 
 test('a reassigned partition keeps its old replicas until the new ones are in sync', () => {
@@ -93,6 +99,23 @@ test('a new controller tells the leader of a reassignment that an Apache control
   world.put(paths.topic('orders'), writeTopic({ topicId, partitions }))
   world.run(takeOver(world.context({ epoch: 2 })))
   assert.deepEqual(replicasKnownAfter(world.sent), [4, 1, 2, 3])
+})
+
+test('a reassignment keeps an eligible replica while the new one is the only in-sync replica', () => {
+  const { world, context } = cluster()
+  world.broker(4)
+  world.run(brokersChanged(context))
+  world.put(paths.config('topics', 'orders'), writeConfig({ 'min.insync.replicas': '2' }))
+  world.run(alterReassignment(context, 'orders', 0, [4, 1, 2]))
+  const replicasWith = (isr: number[], eligibleLeaders: number[], epoch: number) => {
+    const state = { ...world.state('orders', 0)!, leader: 4, isr, eligibleLeaders }
+    world.put(paths.partitionState('orders', 0), writePartitionState(state))
+    const successor = world.context({ epoch })
+    world.run(takeOver(successor))
+    return successor.partition('orders', 0)!.replicas
+  }
+  assert.deepEqual(replicasWith([4], [3], 2), [4, 1, 2, 3])
+  assert.deepEqual(replicasWith([4, 1], [], 3), [4, 1, 2])
 })
 
 test('a reassignment through the API replaces the one that an old tool has written to ZooKeeper, for the next controller too', () => {
