@@ -66,6 +66,16 @@ export class TopicDeletions {
     state.deleted.clear()
   }
 
+  /**
+   * Erases offsets whose topic was deleted while they were being committed. Their tombstones erase the earlier
+   * commits too, which may not have been saved for an undelete yet.
+   */
+  async committedTooLate(state: GroupsOfPartition, dropped: DroppedOffsets): Promise<void> {
+    const { keptTopics } = this.#broker
+    if (keptTopics.isEnabled) await keepDropped(dropped, keptTopics)
+    await this.#effects.deleteOffsets(dropped.groupId, stillDropped(state, dropped.groupId, dropped.gone))
+  }
+
   isPending(topic: string): boolean {
     const key = partitionKey({ topic, partition: 0 })
     return this.#work.length > 0 || [...this.#runtime.all()].some(({ state }) => state.deleted.has(key))

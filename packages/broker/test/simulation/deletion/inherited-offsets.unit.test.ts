@@ -1,7 +1,7 @@
 // A committed offset belongs to one topic, even if its coordinator has missed that topic's deletion.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TransactionalProducer } from '@vivarium/kafka-client'
+import { Admin, TransactionalProducer } from '@vivarium/kafka-client'
 import { commitRestored } from '@vivarium/kafka-client/internal'
 import { decodeRecords, offsetFetch, ZERO_UUID } from '@vivarium/kafka-protocol'
 import { readAll } from '../replicas.ts'
@@ -108,6 +108,25 @@ test('an undelete keeps its offsets, although an earlier topic of that name is b
 
   // The first undelete is interrupted here, and the second one gets its turn.
   await site.undelete(earlier)
+  assert.deepEqual(await site.committed(), at(1))
+})
+
+test('an undelete restores an offset although a commit raced with the deletion, and its coordinator crashed before saving', async () => {
+  const site = await sceneWithOffset()
+  const { coordinator, world } = site
+  coordinator.broker!.keptTopics.store.keepOffsets = () => new Promise(() => {})
+  const follower = site.brokers.find(({ id }) => id !== coordinator.id && id !== site.controller()!.id)!
+  world.partition([coordinator.host], [follower.host], true)
+  const racing = site.admin.alterConsumerGroupOffsets('g', at(1)).catch(() => {})
+  await world.pass(50)
+  await site.run(new Admin(site.connect()).deleteTopics(['t']))
+  await world.pass(50)
+  world.network.heal()
+  await world.pass(500)
+  await site.kill(coordinator.id)
+  await site.boot(coordinator.id)
+  await site.run(racing)
+  await site.undelete()
   assert.deepEqual(await site.committed(), at(1))
 })
 
