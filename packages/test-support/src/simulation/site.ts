@@ -43,6 +43,9 @@ export const promptExpiry = {
   'log.initial.task.delay.ms': 2_000,
 }
 
+/** Brokers that crash again and again together deny topics for no longer than this. */
+const maxDenyingMs = 3_000
+
 /** The environment of the programs: brokers, topics, virtual time, and a list of all events. */
 export class BrokerSite {
   readonly world: World
@@ -57,6 +60,8 @@ export class BrokerSite {
   recoveredMs = Number.POSITIVE_INFINITY
   readonly #topics: readonly string[]
   readonly #history: string[] = []
+  /** When starting brokers began to deny topics; null once a broker knows the cluster again. */
+  #denyingSinceMs: number | null = null
   readonly #troubles: { fromMs: number; toMs: number }[] = []
 
   constructor(world: World, topics: readonly string[], settings: Readonly<Record<string, number>> = {}) {
@@ -82,7 +87,14 @@ export class BrokerSite {
     const wait = earlyRequests.wait.bind(earlyRequests)
     earlyRequests.wait = sizeBytes => {
       untilMs ??= this.world.nowMs + unknownTopicMs
-      return this.world.nowMs < untilMs ? Promise.resolve() : wait(sizeBytes)
+      this.#denyingSinceMs ??= this.world.nowMs
+      const endMs = Math.min(untilMs, this.#denyingSinceMs + maxDenyingMs)
+      return this.world.nowMs < endMs ? Promise.resolve() : wait(sizeBytes)
+    }
+    const onMetadataUpdate = earlyRequests.onMetadataUpdate.bind(earlyRequests)
+    earlyRequests.onMetadataUpdate = request => {
+      onMetadataUpdate(request)
+      if (earlyRequests.isClusterKnown) this.#denyingSinceMs = null
     }
   }
 
