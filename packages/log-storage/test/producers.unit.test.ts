@@ -190,6 +190,19 @@ test('after a snapshot is loaded, retries are recognised, and readers stop at th
   assert.equal(restored.transactions.firstOpenOffset, 1)
 })
 
+test('a snapshot recognises the retries of all five batches that may have been in flight', () => {
+  const state = new ProducerState()
+  const sent = (n: number) => batch({ offset: n, sequence: n, isTransactional: true, timestampMs: 10 + n })
+  for (let n = 0; n < 6; n++) state.update(sent(n))
+  const restored = new ProducerState()
+  restored.decode(state.encode())
+  for (let n = 1; n < 6; n++)
+    assert.deepEqual(answer(restored, sent(n)), { firstOffset: n, timestampMs: 10 + n })
+  assert.deepEqual(restored.active(), state.active())
+  restored.update(marker(true, { offset: 6 }))
+  assert.equal(restored.transactions.firstOpenOffset, new ProducerState().transactions.firstOpenOffset)
+})
+
 test('loading an older snapshot forgets later batches, so that a truncated batch is not taken for a duplicate', () => {
   const state = new ProducerState()
   const snapshot = state.encode()

@@ -3,6 +3,12 @@ import type { Breaches } from './breach.ts'
 export const transactions: Breaches = {
   'log-storage/src/producers/producer-state.ts': [
     {
+      right: 'this.#producers.get(id)?.batches.slice(1 - keptBatches) ?? []',
+      wrong: '[]',
+      test: 'log-storage/test/producers.unit.test.ts',
+      title: 'the retries of all five',
+    },
+    {
       right: 'producerEpoch < known.epoch',
       wrong: 'false',
       test: 'log-storage/test/producers.unit.test.ts',
