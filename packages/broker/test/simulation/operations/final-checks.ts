@@ -36,7 +36,8 @@ const finishedRepair = 'files, which are repaired'
  * A broker reports a read that timed out during a fault for two minutes, unless its consumer tries again. The
  * auditor checks separately that all records can be read.
  */
-const earlierRemoteTimeout = /unable to read from remote storage .*: remote storage does not answer/
+const earlierRemoteTimeout =
+  /unable to read from remote storage .*: (remote storage does not answer|connect ETIMEDOUT)/
 const lostRecords = 'Partitions whose records are lost'
 
 /**
