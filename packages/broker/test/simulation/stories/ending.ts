@@ -1,4 +1,4 @@
-import { during } from '../../../../test-support/src/simulation/cluster.ts'
+import { during, type SimulatedBroker } from '../../../../test-support/src/simulation/cluster.ts'
 import { healDisks, healNetwork } from '../../../../test-support/src/simulation/faults.ts'
 import { hasFailedDirectory, isWhole, partitionsWaitingForUncreatedLogs } from '../replicas.ts'
 import { changedSetting, undeleteTopic } from './operations.ts'
@@ -90,8 +90,15 @@ function isReplicated(stage: Stage): boolean {
   const { logStartOffset: start, logEndOffset: end } = led.log
   return (
     isWhole(stage.cluster) &&
+    !stage.cluster.brokers.some(isHandingOver) &&
     replicas.every(({ log }) => log.logStartOffset >= start && log.logEndOffset === end)
   )
+}
+
+/** Until a reverted leader has handed over, it serves older offsets, although all replicas count as in sync. */
+function isHandingOver({ broker }: SimulatedBroker): boolean {
+  const { replicas } = broker!
+  return [...replicas.partitions()].some(partition => replicas.longerFollowers.pausesWritesTo(partition))
 }
 
 function isConfigured(stage: Stage): boolean {
