@@ -23,31 +23,6 @@ export function isWhole({ brokers, replicationFactor = 3 }: SimulatedCluster): b
   })
 }
 
-/**
- * The new partitions that are offline because their last in-sync replica is on a broker that went down before it
- * could create the log. That broker cannot tell this from a lost volume, so the manual asks for an unclean election.
- * A partition with a committed record is not new, and neither is a replica that an undelete or a reassignment made.
- */
-export function partitionsWaitingForUncreatedLogs(cluster: SimulatedCluster) {
-  const allLogs = cluster.brokers.map(({ log }) => log).join('')
-  const isNew = (id: number, topic: string, index: number) => {
-    const origins = allLogs.matchAll(new RegExp(`Reassigning ${topic}-${index} from (\\S+)`, 'g'))
-    const replicas = cluster.brokers.flatMap(({ broker }) => broker?.replicas.partition(topic, index) ?? [])
-    return (
-      !allLogs.includes(`Undeleted topic ${topic} `) &&
-      origins.every(({ 1: origin }) => origin!.split(',').includes(String(id))) &&
-      replicas.every(({ log }) => log.highWatermark === 0)
-    )
-  }
-  return cluster.brokers.flatMap(({ id, broker, log }) =>
-    [...log.matchAll(/does not lead (\S+)-(\d+), because its disks have no log/g)]
-      .map(({ 1: topic, 2: index }) => ({ topic: topic!, index: Number(index) }))
-      .filter(({ topic, index }) => !log.includes(` ${topic}-${index} with leader epoch 0,`))
-      .filter(({ topic, index }) => broker?.metadata.partition(topic, index)?.leader === -1)
-      .filter(({ topic, index }) => isNew(id, topic, index)),
-  )
-}
-
 export function hasFailedDirectory({ broker, isServing }: SimulatedBroker): boolean {
   return isServing && broker!.replicas.directories().some(({ failure }) => failure !== null)
 }

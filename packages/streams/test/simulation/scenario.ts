@@ -4,6 +4,7 @@ import { ageOf, World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process } from '../../../test-support/src/simulation/host.ts'
 import { BrokerSite, promptExpiry, recoveryMs } from '../../../test-support/src/simulation/site.ts'
+import { electForUncreatedLogs } from '../../../test-support/src/simulation/uncreated-logs.ts'
 import { BatchModel } from './batch-model.ts'
 import { Books } from './books.ts'
 import { checkLevels, takeHoliday } from './calendar.ts'
@@ -78,6 +79,7 @@ export async function live(seed: number): Promise<Outcome> {
     if (!isCalm && seed % 13 < 4) await leaveDuringOutage(scene)
     for (const disk of disks) disk.tear = null
     await site.recover()
+    await electForUncreatedLogs(site)
     const holidayMs = hasHoliday ? await takeHoliday(scene, books, isCalm) : null
     await ended(site, [writer])
     if (changing !== null && chance.happens(0.3)) await reset(scene, changing)

@@ -1,6 +1,7 @@
 // The checks at the end of a run, when all faults have ended and the operator puts the cluster in order.
 import type { SimulatedBroker } from '../../../../test-support/src/simulation/cluster.ts'
-import { isWhole, partitionsWaitingForUncreatedLogs } from '../replicas.ts'
+import { partitionsWaitingForUncreatedLogs } from '../../../../test-support/src/simulation/uncreated-logs.ts'
+import { isWhole } from '../replicas.ts'
 import type { Auditor } from './auditor.ts'
 import { askRebalancer, drainedBrokers, replicationFactor } from './broker-operations.ts'
 import { command } from './commands.ts'

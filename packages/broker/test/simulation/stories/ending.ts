@@ -1,6 +1,7 @@
 import { during, type SimulatedBroker } from '../../../../test-support/src/simulation/cluster.ts'
 import { healDisks, healNetwork } from '../../../../test-support/src/simulation/faults.ts'
-import { hasFailedDirectory, isWhole, partitionsWaitingForUncreatedLogs } from '../replicas.ts'
+import { partitionsWaitingForUncreatedLogs } from '../../../../test-support/src/simulation/uncreated-logs.ts'
+import { hasFailedDirectory, isWhole } from '../replicas.ts'
 import { changedSetting, undeleteTopic } from './operations.ts'
 import { replicaOn, type Stage, topic } from './stage.ts'
 
