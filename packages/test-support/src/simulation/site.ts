@@ -43,7 +43,7 @@ export const promptExpiry = {
   'log.initial.task.delay.ms': 2_000,
 }
 
-/** Brokers that crash again and again together deny topics for no longer than this. */
+/** Even in a crash loop, starting brokers report existing topics as unknown for no longer than this. */
 const maxDenyingMs = 3_000
 
 /** The environment of the programs: brokers, topics, virtual time, and a list of all events. */
