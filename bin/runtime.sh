@@ -9,7 +9,7 @@ if [ ! -x "$node" ]; then
   exit 1
 fi
 # Limits the heap for new objects to 4 MB instead of 16: as fast for these servers, and an idle cluster needs a third less memory.
-node_flags='--conditions=source --max-semi-space-size=4'
+node_flags='--max-semi-space-size=4'
 # Asks the system for huge pages, which makes reading from a large tree of znodes cheaper.
 tunables=glibc.malloc.hugetlb=1
 # The ten processes of a local cluster favor memory instead: they use small pages, and all threads of a process share one malloc arena.

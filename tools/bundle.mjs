@@ -23,7 +23,6 @@ for (const name of ['zookeeper-server', 'broker', 'registry', 'monitor', 'dashbo
   const bundle = await rolldown({
     input: { [name]: `packages/${name}/src/main.ts` },
     platform: 'node',
-    resolve: { conditionNames: ['source'] },
     // Drops unused modules, so that commands start faster.
     treeshake: {
       moduleSideEffects: id => !/packages.[a-z-]+.src/.test(id) || doSomethingWhenLoaded.test(id),

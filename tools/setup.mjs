@@ -111,7 +111,7 @@ function compile() {
   ]
   // `vivarium up` loads this TypeScript file into every server. Unless the file is in the cache, each server
   // loads Node's TypeScript compiler for it, which occupies more than 10 MB until the server exits.
-  const flags = ['--conditions=source', '--import', './packages/cli/src/commands/up/child-guard.ts']
+  const flags = ['--import', './packages/cli/src/commands/up/child-guard.ts']
   for (const [name, ...args] of programs)
     spawnSync(runtime, [...flags, join(bundles, `${name}.mjs`), ...args], {
       env,

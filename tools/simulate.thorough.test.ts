@@ -4,11 +4,9 @@ import { test } from 'node:test'
 import { flagsForFailingSeeds } from './simulation/planting-flags.ts'
 
 function simulate(...args: readonly string[]) {
-  const { stdout, stderr, status } = spawnSync(
-    process.execPath,
-    ['--conditions=source', 'tools/simulate.ts', ...args],
-    { encoding: 'utf8' },
-  )
+  const { stdout, stderr, status } = spawnSync(process.execPath, ['tools/simulate.ts', ...args], {
+    encoding: 'utf8',
+  })
   return { stdout, stderr, status }
 }
 
@@ -19,7 +17,7 @@ test('the simulation finds bugs that are planted in the Kafka client', () => {
 })
 
 test('a planted bug does not count as found by a seed that fails without it', () => {
-  const command = ['--conditions=source', ...flagsForFailingSeeds, 'tools/simulate.ts', 'recipes']
+  const command = [...flagsForFailingSeeds, 'tools/simulate.ts', 'recipes']
   const { stdout, status } = spawnSync(
     process.execPath,
     [...command, '--planted', 'without a version', '--jobs', '1'],

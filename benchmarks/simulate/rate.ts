@@ -1,5 +1,5 @@
 // Measures the runs per CPU second of `simulate` under node:test, and the heap after each quarter of the
-// runs: `node --conditions=source --expose-gc benchmarks/simulate/rate.ts function|module [RUNS]`.
+// runs: `node --expose-gc benchmarks/simulate/rate.ts function|module [RUNS]`.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { simulate } from '@vivarium/testing'

@@ -20,7 +20,7 @@ const source = (name: string) => fileURLToPath(new URL(`../load/producers/${name
 const producers: Readonly<Record<string, readonly [string, ...string[]]>> = {
   Java: ['java', logging, '-cp', classpath('apache-3.9'), source('SteadyProducer.java')],
   librdkafka: [program('python', 'bin', 'python'), source('steady_producer.py')],
-  Vivarium: [process.execPath, '--conditions=source', source('steady-producer.ts')],
+  Vivarium: [process.execPath, source('steady-producer.ts')],
 }
 
 function nameOf(victim: string): string {

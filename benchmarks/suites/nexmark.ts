@@ -116,8 +116,7 @@ function evenlySpread(event: NexmarkEvent): NexmarkEvent {
 }
 
 function startWorker(side: string, ...args: string[]): Worker {
-  if (side === 'ours')
-    return new Worker(process.execPath, ['--conditions=source', pathOf('nexmark/instance.ts'), ...args])
+  if (side === 'ours') return new Worker(process.execPath, [pathOf('nexmark/instance.ts'), ...args])
   const source = fileURLToPath(new URL('../load/NexmarkLoad.java', import.meta.url))
   const java = ['-Xmx1g', '-cp', classpath('kafka-streams'), source]
   return new Worker('java', [...java, ...args, String(apacheGraceSeconds)])

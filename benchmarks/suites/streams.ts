@@ -158,6 +158,7 @@ async function fill(
 async function run(side: Side, workload: string, bootstrap: string): Promise<number[]> {
   const folder = mkdtempSync(join(tmpdir(), 'bench-streams-'))
   const file = (name: string) => fileURLToPath(new URL(`../load/${name}`, import.meta.url))
+  // The packages of a baseline up to 0.7 export their sources only under this condition.
   const program =
     'root' in side
       ? [process.execPath, '--conditions=source', loadProgramIn(side.root)]

@@ -17,7 +17,7 @@ test('painters of different speeds draw every picture, although one is killed an
     const file = join(import.meta.dirname, 'painter.ts')
     const env = { ...process.env, KAFKA: servers.bootstrapServers.join() }
     const stdio = ['ignore', 'ignore', 'inherit'] as const
-    painters.push(spawn(process.execPath, ['--conditions=source', file, speed], { env, stdio: [...stdio] }))
+    painters.push(spawn(process.execPath, [file, speed], { env, stdio: [...stdio] }))
   }
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
   const members = async () => (await servers.groups()).find(({ id }) => id === 'painters')?.members.length

@@ -7,7 +7,7 @@ import { BrokerProcess } from './brokers.ts'
 import { linesOf, pathOf, runProgram } from './programs.ts'
 
 export const megabytes = Number(process.env.MEGABYTES ?? 1_000)
-export const cli = ['--conditions=source', pathOf('../../packages/cli/src/main.ts')]
+export const cli = [pathOf('../../packages/cli/src/main.ts')]
 export const env = {
   ...process.env,
   AWS_ACCESS_KEY_ID: 'key',

@@ -31,7 +31,7 @@ export async function runTests(
     ...filesOf(pattern),
   ]
   const options = { env: testEnvironment(process.env), timeout, killSignal: 'SIGKILL' } as const
-  const child = spawn(process.execPath, ['--conditions=source', ...args], options)
+  const child = spawn(process.execPath, args, options)
   child.stdin.end(JSON.stringify(bug))
   child.stderr.resume()
   let hasFailed = false

@@ -33,7 +33,7 @@ function project(folder: string, script = '[ "$2" != broken ]', parts = ['recent
   writeFileSync(table, tableOf(earlier))
   const node = (...args: string[]) => {
     const options = { cwd: folder, encoding: 'utf8' } as const
-    const { status, stdout, stderr } = spawnSync(process.execPath, ['--conditions=source', ...args], options)
+    const { status, stdout, stderr } = spawnSync(process.execPath, args, options)
     return { status, lines: stdout.trim().split('\n'), stderr }
   }
   return {

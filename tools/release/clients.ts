@@ -23,9 +23,10 @@ export async function packClients(work: string, types: Types, into: string): Pro
     const parts = withImported(client.folder, packages)
     const manifest = manifestOf(client, parts)
     const included = await writeModules(parts, manifest, files)
-    for (const { name, source, hasTypes } of client.entries) {
-      writeEntry(files, fileOf(name), source, hasTypes)
-      if (hasTypes) types.copy(source, files)
+    for (const { name, source } of client.entries) {
+      types.demandResolvable(source, manifest)
+      writeEntry(files, fileOf(name), source, true)
+      types.copy(source, files)
     }
     await addCommonJs(
       files,

@@ -27,7 +27,6 @@ export async function buildKafkajs(types: Types, folder: string): Promise<Manife
     input: join(layout, 'adapter.ts'),
     platform: 'node',
     transform: { target: 'node22.15' },
-    resolve: { conditionNames: ['source'] },
     external: Object.keys({ ...natives.dependencies, ...natives.optionalDependencies }),
   })
   const { output } = await bundle.write({

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { type Plugin, rolldown } from 'rolldown'
 import { mergedModules } from './merged-modules.ts'
-import { type Manifest, type Published, root, scope, threadFiles } from './published.ts'
+import { type Manifest, type Published, packageOf, root, scope, threadFiles } from './published.ts'
 
 /**
  * Writes the packages' modules as JavaScript, each to `<package>/dist/` in the layout of its sources, because
@@ -23,7 +23,6 @@ export async function writeModules(
     ],
     platform: 'node',
     transform: { target: 'node22.15' },
-    resolve: { conditionNames: ['source'] },
     external: (id, importer) => isOutside(id, importer, packages, outside),
     plugins: [
       await mergedModules(packages),
@@ -76,7 +75,7 @@ function isOutside(
   { dependencies = {}, optionalDependencies = {} }: Manifest,
 ): boolean {
   if (/^([./]|node:)/.test(id) || id.startsWith(scope)) return false
-  const name = id.split('/', id.startsWith('@') ? 2 : 1).join('/')
+  const name = packageOf(id)
   if (name in dependencies || name in optionalDependencies) return true
   const owner = packages.find(({ folder }) => importer?.startsWith(join(root, 'packages', folder, 'src')))
   return name in (owner?.manifest.peerDependencies ?? {})

@@ -5,4 +5,4 @@ import { buildPage, demandRuntime, run, runtime } from '../runtime.mjs'
 process.chdir(fileURLToPath(new URL('../..', import.meta.url)))
 demandRuntime()
 buildPage()
-run(runtime, ['--conditions=source', join('tools', 'release', 'package.ts'), 'lib'])
+run(runtime, [join('tools', 'release', 'package.ts'), 'lib'])

@@ -6,25 +6,24 @@ import { addCommonJs } from './commonjs.ts'
 import { writeExampleApplications } from './example-applications.ts'
 import { writeLicenses } from './licenses.ts'
 import { writeEntry, writeModules } from './modules.ts'
-import { importName, publishedPackages, readManifest, root } from './published.ts'
+import { importName, isLibrary, publishedPackages, readManifest, root } from './published.ts'
 import { Types } from './types.ts'
 
 /** Writes the files that package.json names into a folder, which is emptied first. */
 export async function buildPackage(into: string, types: Types): Promise<void> {
   const packages = publishedPackages()
   const manifest = readManifest('.')
-  const known = { ...manifest.dependencies, ...manifest.optionalDependencies, ...manifest.peerDependencies }
   rmSync(into, { recursive: true, force: true })
   mkdirSync(into, { recursive: true })
   const included = await writeModules(packages, manifest, into)
   const libraries: string[] = []
-  for (const { folder, entries } of packages)
-    for (const { name, source, hasTypes } of entries) {
-      // A library is of no use to a program that cannot compile against it.
-      if (hasTypes && types.foreign(source).some(one => !(one in known))) continue
-      const file = posix.relative('vivarium', importName(folder, name))
+  for (const one of packages)
+    for (const { name, source } of one.entries) {
+      const file = posix.relative('vivarium', importName(one.folder, name))
+      const hasTypes = isLibrary(one)
       writeEntry(into, file, source, hasTypes)
       if (!hasTypes) continue
+      types.demandResolvable(source, manifest)
       types.copy(source, into)
       libraries.push(file)
     }

@@ -12,8 +12,7 @@ export interface Manifest {
   private?: boolean
   bin?: Record<string, string>
   files?: string[]
-  /** An entry with conditions is built into the package, and with `types` it gets declarations there. */
-  exports?: Record<string, string | { source: string; types?: string }>
+  exports?: Record<string, string>
   dependencies?: Record<string, string>
   optionalDependencies?: Record<string, string>
   peerDependencies?: Record<string, string>
@@ -26,7 +25,6 @@ export interface Entry {
   readonly name: string
   /** Path of its source from the root of the clone. */
   readonly source: string
-  readonly hasTypes: boolean
 }
 
 /** A package of this clone that others can install. */
@@ -64,17 +62,9 @@ export function publishedPackages(): Published[] {
 }
 
 function entriesOf(folder: string, { exports = {} }: Manifest): Entry[] {
-  return Object.entries(exports).flatMap(([name, target]) =>
-    typeof target === 'string'
-      ? []
-      : [
-          {
-            name,
-            source: posix.join('packages', folder, target.source),
-            hasTypes: target.types !== undefined,
-          },
-        ],
-  )
+  return Object.entries(exports)
+    .filter(([, target]) => target.endsWith('.ts'))
+    .map(([name, target]) => ({ name, source: posix.join('packages', folder, target) }))
 }
 
 /** The package with the packages of this clone that it imports, directly or not. */
@@ -99,16 +89,18 @@ export function importName(folder: string, entry: string): string {
   return posix.join('vivarium', folder.replace(/-client$/, ''), entry)
 }
 
-/** The packages that users import. The other packages are parts of servers. */
-const libraryFolders = ['kafka-client', 'zookeeper-client', 'streams', 'testing', 'kafkajs']
+/** Whether users import a package. The other packages are parts of servers. */
+export function isLibrary({ folder }: Published): boolean {
+  return ['kafka-client', 'zookeeper-client', 'streams', 'testing', 'kafkajs'].includes(folder)
+}
 
 /** Lists the public entry points of the libraries, each with the name under which programs import it. */
 export function libraryEntries(): { name: string; library: Published; entry: Entry }[] {
   return publishedPackages()
-    .filter(({ folder }) => libraryFolders.includes(folder))
+    .filter(isLibrary)
     .flatMap(library =>
       library.entries
-        .filter(({ name, hasTypes }) => hasTypes && !name.startsWith('./internal'))
+        .filter(({ name }) => !name.startsWith('./internal'))
         .map(entry => ({ name: importName(library.folder, entry.name), library, entry })),
     )
 }
@@ -116,6 +108,11 @@ export function libraryEntries(): { name: string; library: Published; entry: Ent
 /** Files that a program runs in other threads. They are named after that. */
 export function threadFiles({ folder }: Published): string[] {
   return globSync(`packages/${folder}/src/**/*worker.ts`, { cwd: root })
+}
+
+/** The name of the npm package that an import means: `hono` for `hono/validator`. */
+export function packageOf(specifier: string): string {
+  return specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/')
 }
 
 /** Finds the folder of an installed package, seen from the package that needs it. */

@@ -17,7 +17,7 @@ const relativeImport = /^(?:import|export) (?!type )(?:\{([^}]*)\} from |[^'\n]*
 /** Runs test files with the modules in a package's folder `lib`. Returns the exit code. */
 export function runAsShipped(lib: string, files: readonly string[]): number {
   const hook = `${import.meta.resolve('./as-shipped.mjs')}?${new URLSearchParams({ lib })}`
-  const args = ['--conditions=source', join('tools', 'test.ts'), `--import=${hook}`, ...files]
+  const args = [join('tools', 'test.ts'), `--import=${hook}`, ...files]
   // With this variable, Node would take the run for a part of the calling test.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined }
   return spawnSync(process.execPath, args, { cwd: root, env, stdio: ['ignore', 2, 2] }).status ?? 1

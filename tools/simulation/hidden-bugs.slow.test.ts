@@ -23,10 +23,7 @@ const throwOnce = "if (!globalThis.hasThrown) { globalThis.hasThrown = true; thr
 
 for (const [system, file, head] of places)
   test(`the simulation of ${system} names a TypeError that is thrown once in ${file}`, () => {
-    const flags = [
-      '--conditions=source',
-      ...flagsThatPlant({ file, right: head, wrong: `${head} ${throwOnce}` }),
-    ]
+    const flags = [...flagsThatPlant({ file, right: head, wrong: `${head} ${throwOnce}` })]
     const command = ['tools/simulate.ts', system, '--from', '1', '--seeds', '1']
     const { status, stderr } = spawnSync(process.execPath, [...flags, ...command], { encoding: 'utf8' })
     assert.match(stderr, new RegExp(`TypeError: planted\\n.*${file}`))

@@ -18,7 +18,7 @@ function writeFiles(folder: string, files: Record<string, string>): void {
 function runTool(path: string, args: readonly string[], cwd = '.') {
   // With this variable, Node would take a test run for a part of the present one.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined }
-  return spawnSync(process.execPath, ['--conditions=source', resolve(path), ...args], {
+  return spawnSync(process.execPath, [resolve(path), ...args], {
     cwd,
     env,
     encoding: 'utf8',

@@ -22,7 +22,7 @@ async function npmTest(files: Record<string, string>, flags: string[] = [], more
     writeFileSync(join(folder.path, name), `import { test } from 'node:test'\n${code}`)
   // With this variable, Node would take the run for a part of the present one.
   const env = { ...process.env, NODE_TEST_CONTEXT: undefined, ...more }
-  const args = ['--conditions=source', 'tools/test.ts', ...flags, folder.path]
+  const args = ['tools/test.ts', ...flags, folder.path]
   return await new Promise<{ code: unknown; output: string; totals: string }>(resolve =>
     execFile(process.execPath, args, { env }, (error, output) =>
       resolve({ code: error?.code ?? 0, output, totals: output.trimEnd().split('\n').at(-1)! }),

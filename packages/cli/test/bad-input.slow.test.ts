@@ -163,10 +163,7 @@ test('an invalid setting stops the server with an error that names file, line, k
   for (const program of ['monitor', 'dashboard']) {
     const main = join(root, 'packages', program, 'src', 'main.ts')
     const config = file(`${program}.json`, '{ "servers": [{ "name": "a", "address": "nowhere" }] }')
-    assert.match(
-      await complaint(node, '--conditions=source', main, config),
-      new RegExp(`${program}\\.json: .*Fix: `),
-    )
+    assert.match(await complaint(node, main, config), new RegExp(`${program}\\.json: .*Fix: `))
   }
 })
 

@@ -47,7 +47,7 @@ test('the monitor publishes the audit log, and the znode page finds who changed 
     JSON.stringify({ servers, bootstrapServers: [bootstrapServers].flat(), stateDirectory: folder }),
   )
   const main = join(import.meta.dirname, '../../monitor/src/main.ts')
-  const monitor = new ServerProcess(process.execPath, ['--conditions=source', main, config])
+  const monitor = new ServerProcess(process.execPath, [main, config])
   parts.defer(() => monitor.stop())
 
   const changesOf = async (path: string, modifiedMs?: number) =>

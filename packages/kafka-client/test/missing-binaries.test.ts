@@ -15,7 +15,7 @@ test('without the binaries of snappy, lz4 and crc32, a client works, and a batch
     const problems = [2, 3].map(type => { try { compress(type, batch) } catch (error) { return error.message } })
     console.log(JSON.stringify([batch.readUInt32BE(17), String(value), ...problems]))`
   const urls = ['../src/index.ts', '../../kafka-protocol/src/index.ts'].map(path => import.meta.resolve(path))
-  const args = ['--conditions=source', '--input-type=module', '--eval', program, ...urls]
+  const args = ['--input-type=module', '--eval', program, ...urls]
   const env = { ...process.env, NAPI_RS_NATIVE_LIBRARY_PATH: '/missing' }
   const { stdout } = await promisify(execFile)(process.execPath, args, { env, timeout: 60_000 })
   const [crc, value, ...problems] = JSON.parse(stdout)
@@ -39,7 +39,7 @@ test('a queue without the binary of a codec fails, instead of rejecting the jobs
       console.log(error.message, partition.hasNews)
     }`
   const url = import.meta.resolve('../src/share/shared-partition.ts')
-  const args = ['--conditions=source', '--input-type=module', '--eval', program, url, batch.toString('hex')]
+  const args = ['--input-type=module', '--eval', program, url, batch.toString('hex')]
   const env = { ...process.env, NAPI_RS_NATIVE_LIBRARY_PATH: '/missing' }
   const { stdout } = await promisify(execFile)(process.execPath, args, { env, timeout: 60_000 })
   assert.match(stdout, /the package snappy does not work on this machine.* false$/m)

@@ -195,7 +195,7 @@ test('a topic that does not exist causes an error at once', async () => {
 
 test('after closing all clients, the process ends by itself', async () => {
   const program = fileURLToPath(new URL('use-and-close.ts', import.meta.url))
-  const args = ['--conditions=source', program, servers.bootstrap.join(), 'orders']
+  const args = [program, servers.bootstrap.join(), 'orders']
   const { stdout } = await promisify(execFile)(process.execPath, args, { timeout: 60_000 })
   assert.equal(stdout, 'closed\n')
 })

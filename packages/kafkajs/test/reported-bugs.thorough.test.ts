@@ -152,7 +152,7 @@ test('the process exits if stop() is called immediately after run() (kafkajs#967
     await consumer.stop()
     await consumer.disconnect()
     process.on('beforeExit', () => console.log('idle'))`
-  const flags = ['--conditions=source', '--input-type=module', '--eval', program]
+  const flags = ['--input-type=module', '--eval', program]
   const given = [import.meta.resolve('../src/index.ts'), cluster.bootstrapServers[0]!, topic]
   const { stdout } = await promisify(execFile)(process.execPath, [...flags, ...given], { signal: t.signal })
   assert.equal(stdout.trim(), 'idle')

@@ -1,5 +1,5 @@
 // Measures the CPU time that verifying a GB of segments takes:
-// `node --conditions=source packages/log-storage/test/scrub-cost.ts`.
+// `node packages/log-storage/test/scrub-cost.ts`.
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, rmSync } from 'node:fs'

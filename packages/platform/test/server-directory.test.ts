@@ -25,7 +25,7 @@ async function otherProcess(t: TestContext, path: string): Promise<{ child: Chil
     const directory = { key: 'dataDir', path: ${JSON.stringify(path)}, where: 'zoo.cfg:3' }
     await lockDirectory(nodeDisk, directory).then(() => console.log('locked'), e => console.log(e.message))
     setInterval(() => {}, 1000)`
-  const args = ['--conditions=source', '--input-type=module', '--eval', program]
+  const args = ['--input-type=module', '--eval', program]
   const child = spawn(process.execPath, args, {
     cwd: import.meta.dirname,
     stdio: ['ignore', 'pipe', 'inherit'],

@@ -38,7 +38,7 @@ test('after kill -9 at random moments, results are exact, and only the last comm
     await send(run === 0 ? settled : [])
     for (let i = 0; i < 3; i++, rounds++) await send(keys)
     const child = fork(new URL('./killed-app.ts', import.meta.url), [`${servers.bootstrap}`, folder], {
-      execArgv: ['--conditions=source'],
+      execArgv: [],
     })
     const exit = once(child, 'exit')
     const events: (StreamsEvent | { type: 'processing'; ms: number })[] = []

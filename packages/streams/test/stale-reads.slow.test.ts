@@ -18,7 +18,7 @@ test('standby replicas answer for a frozen or dead instance on request, and say 
   await admin.createTopics([sales, prices].map(({ name }) => ({ name, partitions: 4 })))
   await using survivor = await startInstance(bootstrapServers)
   const program = fileURLToPath(new URL('queried-app.ts', import.meta.url))
-  const other = spawn(process.execPath, ['--conditions=source', program, bootstrapServers], {
+  const other = spawn(process.execPath, [program, bootstrapServers], {
     stdio: 'inherit',
   })
   t.after(() => other.kill('SIGKILL'))

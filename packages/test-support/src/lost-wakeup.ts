@@ -28,7 +28,7 @@ export async function runWithLostWakeup(args: readonly string[]): Promise<string
     LOSE_WAKEUP_FILE: trigger,
   }
   // Omit the test runner's Node flags, because they would install the workaround that the caller is testing.
-  const output = execFileSync(process.execPath, ['--conditions=source', ...args], {
+  const output = execFileSync(process.execPath, args, {
     cwd,
     env,
     timeout: 120_000,

@@ -5,14 +5,8 @@ import { serverEnvironment } from '@vivarium/platform/internal'
 
 const keptOutput = 200_000
 
-/**
- * The Node flags for running a server from its TypeScript sources. They include the test runner's module
- * resolver, which speeds up the start.
- */
-export const sourceFlags: readonly string[] = [
-  '--conditions=source',
-  ...process.execArgv.filter(flag => flag.startsWith('--import=')),
-]
+/** The Node flags with which a server loads the test runner's module resolver, and so starts faster from its sources. */
+export const sourceFlags: readonly string[] = process.execArgv.filter(flag => flag.startsWith('--import='))
 
 /**
  * A server in its own process, for tests that need real signals, real files after `kill -9`, or Apache's

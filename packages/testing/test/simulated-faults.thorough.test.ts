@@ -29,11 +29,10 @@ test('a failure report describes the fault, and its seed reproduces the same tim
     import { simulate } from '@vivarium/testing'
     import { consumerBugs } from './known-bugs/consumers.ts'
     await simulate(sim => consumerBugs['${name}'].test(sim, false)).catch(error => console.log(error.message))`
-  const { stdout } = await promisify(execFile)(
-    process.execPath,
-    ['--conditions=source', '--input-type=module', '--eval', code],
-    { cwd: import.meta.dirname, env: { ...process.env, VIVARIUM_SEED: failure.seed } },
-  )
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', code], {
+    cwd: import.meta.dirname,
+    env: { ...process.env, VIVARIUM_SEED: failure.seed },
+  })
   const timelineOf = (text: string) => text.match(/^ +\d+\.\d+ s .*/gm)!
   assert.deepEqual(timelineOf(stdout), timelineOf(failure.message))
 })

@@ -56,11 +56,7 @@ export class Load implements AsyncDisposable {
         ...args,
       ]),
       librdkafka: new Worker(program('python', 'bin', 'python'), [pathOf('load/writer.py'), ...args]),
-      'kafka-client': new Worker(process.execPath, [
-        '--conditions=source',
-        pathOf('load/writer.ts'),
-        ...args,
-      ]),
+      'kafka-client': new Worker(process.execPath, [pathOf('load/writer.ts'), ...args]),
     }
   }
 

@@ -13,7 +13,6 @@ const compileCache = join(root, 'node_modules', '.cache', 'compiled')
 /** The variables of every program on a host. The servers run from their sources. */
 export const baseEnv: Readonly<Record<string, string>> = {
   PATH: `/opt/vivarium/bin:${dirname(process.execPath)}:${process.env.PATH}`,
-  NODE_OPTIONS: '--conditions=source',
   NODE_COMPILE_CACHE: compileCache,
 }
 

@@ -18,6 +18,7 @@ const releases = {
   present: (settings: string) => ServerProcess.start('broker', settings),
   previous: (settings: string) =>
     new ServerProcess(process.execPath, [
+      // The packages of 0.7 export their sources only under this condition.
       '--conditions=source',
       join(checkout!, 'packages/broker/src/main.ts'),
       settings,

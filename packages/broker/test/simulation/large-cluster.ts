@@ -2,7 +2,7 @@
  * Measures the controller of a large simulated cluster that loses a rack, gets it back, and is rebalanced.
  * The argument is the number of brokers.
  *
- *     node --conditions=source --expose-gc --max-old-space-size=8000 packages/broker/test/simulation/large-cluster.ts 60
+ *     node --expose-gc --max-old-space-size=8000 packages/broker/test/simulation/large-cluster.ts 60
  *
  * All servers share one thread, but each event of the simulator belongs to one machine. The CPU time of a
  * broker is the sum over its events. The controller is also a broker with replicas, so a second broker of the

@@ -1,4 +1,4 @@
-// `node --conditions=source stored-share-groups.ts NAME.json.gz` stores the disks of a cluster whose share
+// `node stored-share-groups.ts NAME.json.gz` stores the disks of a cluster whose share
 // group is running. Keep the file in ../fixtures/share-groups/, and later releases are tested with it.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'

@@ -21,7 +21,7 @@ test('consume prints a million small records in a heap of 96 MB', async t => {
     await producer.send(
       Array.from({ length: recordsPerPartition }, () => ({ topic: 'ticks', partition, value: 'x' })),
     )
-  const node = ['--conditions=source', '--max-old-space-size=96', program]
+  const node = ['--max-old-space-size=96', program]
   const consume = ['consume', 'ticks', '--raw', '--bootstrap-server', servers.bootstrapServers.join()]
   for (const options of [['--until-end'], ['--group', 'readers', '--num', `${count}`]])
     await t.test(options[0]!, async () => {

@@ -68,7 +68,7 @@ test('a broker starts with 16 file I/O threads unless the operator has configure
   writeFileSync(join(at(dirname(bundle)), 'broker.mjs'), 'console.log(process.env.UV_THREADPOOL_SIZE)')
   const commands = [
     [at('bin/kafka-server-start.sh')],
-    [process.execPath, '--conditions=source', join(root, 'packages/cli/src/main.ts'), 'kafka-server-start'],
+    [process.execPath, join(root, 'packages/cli/src/main.ts'), 'kafka-server-start'],
   ] as const
   for (const [command, ...args] of commands) {
     const threadsWith = (UV_THREADPOOL_SIZE: string) => {

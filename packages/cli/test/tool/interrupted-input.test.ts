@@ -22,7 +22,7 @@ for (const [name, signal, endsPipe] of [
     await using servers = await startCluster()
     await servers.createTopic('drinks')
     const argv = ['produce', 'drinks', '--raw', '--bootstrap-server', servers.bootstrapServers.join()]
-    const child = spawn(process.execPath, ['--conditions=source', program, ...argv])
+    const child = spawn(process.execPath, [program, ...argv])
     t.after(() => child.kill('SIGKILL'))
     const ended = Promise.all([text(child.stderr), once(child, 'exit')])
     // The input stops in the middle of a character.

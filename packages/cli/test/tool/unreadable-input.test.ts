@@ -14,7 +14,7 @@ const skip = process.platform === 'win32' && 'cannot redirect a directory'
 
 async function runWith([path, flags]: readonly [string, string], argv: readonly string[]) {
   await using input = await open(path, flags)
-  const child = spawn(process.execPath, ['--conditions=source', program, ...argv], {
+  const child = spawn(process.execPath, [program, ...argv], {
     stdio: [input.fd, 'ignore', 'pipe'],
   })
   const [stderr, [exitCode]] = await Promise.all([text(child.stderr!), once(child, 'exit')])

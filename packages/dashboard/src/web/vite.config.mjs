@@ -1,5 +1,5 @@
 import preact from '@preact/preset-vite'
-import { defaultClientConditions, defineConfig, Visitor } from 'vite'
+import { defineConfig, Visitor } from 'vite'
 
 /** zod probes for `eval`, which the page's Content Security Policy reports as an error. */
 const withoutZod = {
@@ -43,8 +43,6 @@ export default defineConfig({
   // The server may be below any path.
   base: './',
   plugins: [preact({ prefreshEnabled: false, devToolsEnabled: false }), withoutZod, onlyRelations],
-  // Code shared with other packages comes from their sources.
-  resolve: { conditions: ['source', ...defaultClientConditions] },
   build: {
     license: { fileName: 'licenses.md' },
     outDir: '../../dist/web',

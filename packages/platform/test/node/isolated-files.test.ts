@@ -21,7 +21,7 @@ test('calls to a mount that hangs time out, and block neither other files nor th
   const folder = await mkdtemp(join(tmpdir(), 'isolated-'))
   t.after(() => rm(folder, { recursive: true }))
   execFileSync('mkfifo', [join(folder, 'fifo')])
-  const child = spawn(process.execPath, ['--conditions=source', '--input-type=module', '-e', program, folder])
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program, folder])
   t.after(() => child.kill('SIGKILL'))
   let output = ''
   for (const stream of [child.stdout, child.stderr]) stream.on('data', text => (output += text))

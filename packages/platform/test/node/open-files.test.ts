@@ -35,7 +35,7 @@ const program = `
 test('a server reports running out of file descriptors even if the shortage ends immediately', {
   skip,
 }, async () => {
-  const node = [process.execPath, '--conditions=source', '--input-type=module', '--eval', program]
+  const node = [process.execPath, '--input-type=module', '--eval', program]
   const { stdout } = await promisify(execFile)('sh', ['-c', 'ulimit -n 100; exec "$0" "$@"', ...node])
   assert.match(stdout, /limit of 100 open files.*ulimit -n/)
   assert.match(stdout, /^1 problem$/m)

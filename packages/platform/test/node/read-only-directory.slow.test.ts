@@ -17,7 +17,7 @@ test('the error for a data directory on a read-only file system explains the cau
     for (const path of process.argv.slice(1))
       await lockDirectory(nodeDisk, { key: 'log.dirs', path, where: 'file' }).catch(error => console.log(error.message))`
   const paths = [disk, join(disk, 'kafka'), join(disk, 'kafka', 'data')]
-  const node = [process.execPath, '--conditions=source', '--input-type=module', '--eval', program, ...paths]
+  const node = [process.execPath, '--input-type=module', '--eval', program, ...paths]
   const mountAndRun = ['sh', '-c', 'mount -t tmpfs -o ro disk "$0" && exec "$@"', disk]
   const { stdout, stderr } = spawnSync('unshare', [...inNamespace, ...mountAndRun, ...node], {
     encoding: 'utf8',

@@ -11,7 +11,7 @@ const program = `
   console.log('started')`
 
 async function start(env: Record<string, string> = {}) {
-  const child = spawn(process.execPath, ['--conditions=source', '--input-type=module', '--eval', program], {
+  const child = spawn(process.execPath, ['--input-type=module', '--eval', program], {
     env: { ...process.env, VIVARIUM_NOHUP: '', ...env },
     stdio: ['pipe', 'pipe', 'inherit'],
   })

@@ -1,5 +1,6 @@
 // Instances of an earlier release are replaced one by one while records arrive, and one of them is rolled back.
-// `PREVIOUS` names a checkout of that release, with its dependencies installed.
+// `PREVIOUS` names a checkout of that release, with its dependencies installed. The packages of 0.7 load only if Node has
+// the flag `--conditions=source`.
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'

@@ -1,6 +1,7 @@
-// node --conditions=source packages/streams/test/stored-state/make.ts FILE [CLONE]
+// node packages/streams/test/stored-state/make.ts FILE [CLONE]
 // Packs the topics, offsets and state folders that the streams of a release have written, for
 // stored-state.thorough.test.ts. CLONE is a clone of that release; by default, this one. Run it once for each release.
+// A clone of 0.7 or older loads only if Node has the flag `--conditions=source`.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,4 @@
-// node --conditions=source packages/testing/test/stored-data/make.ts FILE: packs the data folder of a cluster
+// node packages/testing/test/stored-data/make.ts FILE: packs the data folder of a cluster
 // of this release,
 // for stored-data.thorough.test.ts. Run it once for each release.
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises'

@@ -88,10 +88,10 @@ const longTroubles: typeof shortTroubles = {
 
 /** The command that starts each consumer, without its arguments. */
 const commands: Readonly<Record<string, readonly [string, ...string[]]>> = {
-  Vivarium: [process.execPath, '--conditions=source', pathOf('programs/consume.ts'), 'Vivarium'],
+  Vivarium: [process.execPath, pathOf('programs/consume.ts'), 'Vivarium'],
   Java: ['java', ...shortLived, '-Xmx128m', '-cp', classpath('apache-3.9'), pathOf('programs/Reader.java')],
   'franz-go': [program('go', 'reader')],
-  kafkajs: [process.execPath, '--conditions=source', pathOf('programs/consume.ts'), 'kafkajs'],
+  kafkajs: [process.execPath, pathOf('programs/consume.ts'), 'kafkajs'],
 }
 
 /** Starts consumers, each in its own group, and calls `use` when all have begun to read. */

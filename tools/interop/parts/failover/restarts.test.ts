@@ -30,7 +30,7 @@ const python = (library: string) =>
   client(program('python', 'bin', 'python'), pathOf('restarts/client.py'), library)
 
 const clients: Readonly<Record<string, (...args: string[]) => Worker>> = {
-  'kafka-client': client(process.execPath, '--conditions=source', pathOf('restarts/client.ts')),
+  'kafka-client': client(process.execPath, pathOf('restarts/client.ts')),
   'confluent-kafka': python('confluent-kafka'),
   aiokafka: python('aiokafka'),
   'franz-go': client(program('go', 'franz')),

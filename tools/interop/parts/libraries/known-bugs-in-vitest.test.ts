@@ -22,7 +22,7 @@ const suite = `
 
 // Node loads the sources of the packages, as it would load an installed package.
 const config = `export default {
-  test: { globals: true, testTimeout: 0, execArgv: ['--conditions=source'], server: { deps: { external: [/packages/] } } },
+  test: { globals: true, testTimeout: 0, server: { deps: { external: [/packages/] } } },
 }`
 
 test('simulate finds the known bugs when it runs under Vitest', async t => {

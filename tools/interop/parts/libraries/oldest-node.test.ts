@@ -50,7 +50,7 @@ test('the examples in the help of every command work on the oldest supported Nod
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
   const outcome = await runProgram(
     process.execPath,
-    ['--conditions=source', '--test', 'packages/cli/test/documents/help-examples.slow.test.ts'],
+    ['--test', 'packages/cli/test/documents/help-examples.slow.test.ts'],
     { timeoutMs: 1_800_000, env: { ...env, COMMANDS: bin } },
   )
   const lines = linesOf(outcome)

@@ -85,7 +85,7 @@ for (const [name, [path, block]] of Object.entries(blocks))
 for (const file of globSync('packages/cli/test/dashboard/*.browser.test.ts'))
   test(`${file} passes when the dashboard is behind nginx under a path prefix`, { skip }, async () => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env
-    const { exitCode, stdout } = await runProgram(process.execPath, ['--conditions=source', '--test', file], {
+    const { exitCode, stdout } = await runProgram(process.execPath, ['--test', file], {
       env: { ...env, NGINX_PROGRAM: nginx },
       timeoutMs: 20 * 60_000,
     })

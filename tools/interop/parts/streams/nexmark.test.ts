@@ -84,12 +84,7 @@ async function compare(
   const warnings = () =>
     instances.flatMap(({ lines }) => lines.filter(line => line.includes(' warning '))).join('\n')
   const start = async (folder: string) => {
-    const args = [
-      '--conditions=source',
-      pathOf('nexmark/instance.ts'),
-      bootstrapServers,
-      join(state.path, folder),
-    ]
+    const args = [pathOf('nexmark/instance.ts'), bootstrapServers, join(state.path, folder)]
     const instance = stack.use(new Worker(process.execPath, args))
     instances.push(instance)
     for (const query of all) instance.tell(`${query} ${idOf(query)}`)

@@ -19,7 +19,7 @@ async function runTests(bootstrapServers: string): Promise<void> {
   delete env.NODE_TEST_CONTEXT
   // A test that hangs must be named before the outer one runs out of time.
   const limits = ['--test-concurrency=1', '--test-timeout=240000', '--test-force-exit']
-  const args = ['--conditions=source', '--test', ...limits, ...files]
+  const args = ['--test', ...limits, ...files]
   const child = spawn(process.execPath, args, { env })
   let output = ''
   for (const stream of [child.stdout, child.stderr])

@@ -36,11 +36,7 @@ class Instance {
   }
 
   #start(): ChildProcess {
-    const child = spawn(process.execPath, [
-      '--conditions=source',
-      pathOf('programs/streams-counting.ts'),
-      ...this.#args,
-    ])
+    const child = spawn(process.execPath, [pathOf('programs/streams-counting.ts'), ...this.#args])
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (text: Buffer) => {
         this.output = (this.output + text).slice(-5_000)

@@ -12,7 +12,7 @@ const canIsolate = spawnSync('unshare', [...isolated, 'ip', 'link', 'add', 'type
 test('instances that listen on all addresses reach each other, and those on loopback say why they cannot', {
   skip: !canIsolate && 'needs unshare, ip and the permission to create network namespaces',
 }, async () => {
-  const program = [process.execPath, '--conditions=source', pathOf('programs/streams-machine.ts')]
+  const program = [process.execPath, pathOf('programs/streams-machine.ts')]
   const { stdout } = await promisify(execFile)('unshare', [...isolated, ...program], { timeout: 120_000 })
   const { open, loopback } = JSON.parse(stdout)
   assert.deepEqual(open, [
