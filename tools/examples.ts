@@ -62,7 +62,7 @@ export function redirection({ zookeeper, kafka }: Ports): string {
 }
 
 /** Links a package that the examples import and their readers have installed. */
-function link(project: string, name: string): void {
+export function link(project: string, name: string): void {
   const linkPath = join(project, 'node_modules', name)
   if (!existsSync(linkPath)) symlinkSync(join(root, 'node_modules', name), linkPath)
 }

@@ -20,7 +20,7 @@ import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
 import { freePorts, freeWatchPort } from '../packages/test-support/src/free-ports.ts'
 import { until } from '../packages/test-support/src/until.ts'
-import { readmeOutputs, redirection, runExamples } from './examples.ts'
+import { link, readmeOutputs, redirection, runExamples } from './examples.ts'
 import { commitFolder } from './release/branch.ts'
 import { packClients } from './release/clients.ts'
 import { type Architecture, buildExecutable } from './release/executable/build.ts'
@@ -29,9 +29,9 @@ import { nativeDependencies } from './release/natives.ts'
 import { buildPackage } from './release/package.ts'
 import { runProductionJob } from './release/production-job.ts'
 import { createProject, quietly } from './release/projects.ts'
-import { publishedPackages, readManifest, root } from './release/published.ts'
+import { libraryEntries, publishedPackages, readManifest, root } from './release/published.ts'
 import { canRunAsShipped, runAsShipped } from './release/shipped-tests.ts'
-import { pack, releasedManifest } from './release/tarball.ts'
+import { documentsOf, pack, releasedManifest } from './release/tarball.ts'
 import { pnpmFolder } from './release/toolbox.ts'
 import { Types } from './release/types.ts'
 
@@ -42,16 +42,19 @@ const networkError = /ENOTFOUND|ECONNREFUSED|EAI_AGAIN|ENETUNREACH/
 const onlyLinux = { skip: process.platform !== 'linux' && 'needs Linux' }
 let tarball = ''
 let clients: string[] = []
+const types = new Types(publishedPackages())
 
 before(async () => {
-  using types = new Types(publishedPackages())
   await buildPackage(join(built, 'lib'), types)
   tarball = pack(built, releasedManifest(), 'README.md', folder)
   clients = await packClients(join(folder, 'clients'), types, folder)
   createProject(project, { vivarium: `file:${tarball}` })
 })
 
-after(() => rmSync(folder, { recursive: true, force: true }))
+after(() => {
+  types[Symbol.dispose]()
+  rmSync(folder, { recursive: true, force: true })
+})
 
 test('package.json names the native packages that the workspaces need, for installs from a git address', () => {
   const { dependencies, optionalDependencies } = readManifest('.')
@@ -75,6 +78,31 @@ test('one tarball has the command and all libraries, and all examples of the REA
     timeout: 60_000,
   })
   assert.match(output, /^read 3; hello was said 3 times$/m)
+})
+
+test('every module that the manual names, and every other public one, loads with import and with require', () => {
+  const named = globSync(['README.md', 'docs/**/*.md'], { cwd: root }).flatMap(
+    page => readFileSync(join(root, page), 'utf8').match(/(?<=['`])vivarium\/[a-z/-]+(?=['`])/g) ?? [],
+  )
+  assert.ok(named.includes('vivarium/kafka/telemetry'))
+  const names = [...new Set([...named, ...libraryEntries().map(({ name }) => name)])]
+  const cwd = join(folder, 'with-peers')
+  createProject(cwd, { vivarium: `file:${tarball}` })
+  for (const peer of ['avsc', '@bufbuild', 'vitest']) link(cwd, peer)
+  const imports = names.map(name => `await import('${name}')`)
+  execFileSync(process.execPath, ['--input-type=module', '--eval', imports.join('\n')], { cwd })
+  // Jest cannot require an ES module either. Vitest is one, and always imports.
+  const flags = ['--no-experimental-require-module', '--input-type=commonjs']
+  const requires = names.filter(name => !name.endsWith('/vitest')).map(name => `require('${name}')`)
+  execFileSync(process.execPath, [...flags, '--eval', requires.join('\n')], { cwd })
+})
+
+test('a public module whose types need an undeclared package fails the build', () => {
+  const manifest = { ...releasedManifest(), peerDependencies: {} }
+  assert.throws(
+    () => types.demandResolvable('packages/kafka-client/src/formats/protobuf.ts', manifest),
+    /need @bufbuild\/protobuf, through .*, but vivarium does not depend on it/,
+  )
 })
 
 test('after the commands of the installation guide, Node runs the programs of the README as they are', async t => {
@@ -134,17 +162,17 @@ test('publint reports no problem in any tarball', async () => {
   }
 })
 
-test('the package has every page of the manual that its messages name, and the help says where', () => {
+test('the package has its documents and every page that its messages name, and the help says where', () => {
   const installed = join(project, 'node_modules', 'vivarium')
   const pages = globSync('lib/**/*.js', { cwd: installed }).flatMap(
     file => readFileSync(join(installed, file), 'utf8').match(/(?<![\w/])docs\/[a-z/-]+\.md/g) ?? [],
   )
   assert.ok(pages.includes('docs/guides/notifications.md'))
   assert.deepEqual(
-    pages.filter(page => !existsSync(join(installed, page))),
+    [...pages, ...documentsOf(releasedManifest())].filter(page => !existsSync(join(installed, page))),
     [],
   )
-  const help = execFileSync('npx', ['vivarium', '--help'], { cwd: project, encoding: 'utf8' })
+  const help = execFileSync('npx', ['--no-install', 'vivarium', '--help'], { cwd: project, encoding: 'utf8' })
   assert.match(help, /The manual is in node_modules.vivarium.docs\./)
 })
 
@@ -153,7 +181,7 @@ test('the README’s servers start one by one from the package alone, as the REA
   const withOwnPorts = (text: string) =>
     text.replaceAll('2181', `${zookeeper}`).replaceAll('9092', `${kafka}`)
   const cwd = mkdtempSync(join(project, 'one-by-one-'))
-  execFileSync('npx', ['vivarium', 'init', 'config'], { cwd })
+  execFileSync('npx', ['--no-install', 'vivarium', 'init', 'config'], { cwd })
   for (const path of globSync(join(cwd, 'config', '*')))
     writeFileSync(path, withOwnPorts(readFileSync(path, 'utf8')))
   const section = readFileSync(join(root, 'README.md'), 'utf8').split('## Start the servers one by one')[1]!

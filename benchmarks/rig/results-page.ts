@@ -136,7 +136,7 @@ ${summaryOf([...sections.values()].flatMap(({ rows }) => rows))}
 
 **Repeating the measurements**
 
-- \`npm run bench -- --published --save\` measures all rows on this page, and updates the page. With a suite or \`--only\`, it replaces
+- In a clone, \`npm run bench -- --published --save\` measures all rows on this page, and updates the page. With a suite or \`--only\`, it replaces
   only the sections that it measures.
 - \`npm run bench -- SUITE\` runs one whole suite, such as \`kafka\`. A suite has more rows than this page shows. \`--help\` lists all suites.
 - \`--only TEXT\` selects the workloads whose names contain the text. \`--seconds COUNT\` sets the time limit; more time gives narrower intervals.

@@ -21,8 +21,8 @@ export interface Row {
 
 const head = `# The long checks
 
-Each row shows the last run of one part of \`.ci/run --all\`. \`npm run parts\` runs the parts and writes this table. A part that has not
-passed on a recent commit proves nothing about today's code. [promises.md](promises.md) says which
+Each row shows the last run of one part of \`.ci/run --all\`. In a clone, \`npm run parts\` runs the parts and writes this table. A part
+that has not passed on a recent commit proves nothing about today's code. [promises.md](promises.md) says which
 promise rests on which test. The minutes of a part include the time that it lost to other parts beside it.
 
 For a simulation, *fresh seeds* counts the random seeds that have passed since the last one that failed, over all commits since.

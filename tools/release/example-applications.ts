@@ -20,10 +20,9 @@ export function writeExampleApplications(into: string): void {
   writeFileSync(join(into, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
   for (const name of globSync('**/README.md', { cwd: into })) {
     const text = readFileSync(join(into, name), 'utf8')
-      .replaceAll('bin/vivarium', 'npx vivarium')
-      .replaceAll('bin/zkCli.sh', 'npx vivarium zk')
-      .replaceAll('npx node --conditions=source examples/', 'node ')
-      // The package does not contain the manual.
+      .replaceAll('bin/vivarium', 'npx --no-install vivarium')
+      .replaceAll('bin/zkCli.sh', 'npx --no-install vivarium zk')
+      // The manual stays in the package when the examples are copied out of it.
       .replace(/\[([^\]]+)\]\([./]+docs\/[^)]+\)/g, '$1')
     writeFileSync(join(into, name), text)
   }

@@ -74,19 +74,23 @@ function* smokeTests({ tarball, clients, executable, gitAddresses }: Artefacts):
 async function tryPackage(folder: string, address: string, node: string, npm: string): Promise<void> {
   const env = machineWith(node, npm)
   install(folder, address, env)
-  await runMainJob({ command: ['npx', 'vivarium'], folder, env })
+  await runMainJob({ command: ['npx', '--no-install', 'vivarium'], folder, env })
   runEveryLibrary(folder, nodeOf(node))
 }
 
 async function tryOldNode(folder: string, tarball: string): Promise<void> {
   const env = machineWith('20', '11')
   install(folder, tarball, env)
-  const { status, stderr } = spawnSync('npx', ['vivarium', 'up'], { cwd: folder, env, encoding: 'utf8' })
+  const { status, stderr } = spawnSync('npx', ['--no-install', 'vivarium', 'up'], {
+    cwd: folder,
+    env,
+    encoding: 'utf8',
+  })
   assert.equal(status, 1)
   // The advice is followed to the letter.
   const [, advised] = /run: npm install --no-save (\S+)/.exec(stderr) ?? assert.fail(stderr)
   execFileSync('npm', ['install', '--no-save', advised!], { cwd: folder, env, stdio: 'pipe' })
-  await runMainJob({ command: ['npx', 'vivarium'], folder, env })
+  await runMainJob({ command: ['npx', '--no-install', 'vivarium'], folder, env })
 }
 
 async function tryGlobally(folder: string, tarball: string): Promise<void> {

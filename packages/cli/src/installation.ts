@@ -63,7 +63,8 @@ function own(): string {
   const program = process.argv[1] ?? ''
   if (kind === 'executable') return quoted(/(^|\/)vivarium[^/]*$/.test(program) ? program : process.execPath)
   const isFound = (process.env.PATH ?? '').split(delimiter).includes(dirname(program))
-  return isFound && process.env.npm_command !== 'exec' ? 'vivarium' : 'npx vivarium'
+  // Outside this project, a plain npx would download and run an unrelated package of the same name.
+  return isFound && process.env.npm_command !== 'exec' ? 'vivarium' : 'npx --no-install vivarium'
 }
 
 /** The command line with which a script can run `vivarium` from any working directory. */

@@ -102,8 +102,6 @@ export async function readerOf(t: TestContext, example: string, place: Place) {
     PORT: `${port}`,
     EXAMPLE_DATA: join(place.data, 'examples'),
     VIVARIUM_CLUSTERS: join(place.data, 'clusters.json'),
-    // npx must never download the unrelated package of the same name.
-    npm_config_yes: 'false',
   }
   writeFileSync(env.VIVARIUM_CLUSTERS, JSON.stringify({ local }))
   const cluster = new Cluster({ bootstrapServers: local.bootstrapServers, logger: false })

@@ -13,7 +13,7 @@ export function OnlyOwnTopics() {
 export function TryExample({ name }: { name: string }) {
   return (
     <>
-      To see an application at work, run <code>npm run example -- {name}</code>
+      To see an application at work, run this in a clone: <code>npm run example -- {name}</code>
     </>
   )
 }
