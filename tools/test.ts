@@ -2,6 +2,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
+import { resolve, sep } from 'node:path'
 import { Command, Option } from 'commander'
 import { installIfMissing } from '../examples/shared/install.ts'
 import { batchesOf, divide } from './tests/batches.ts'
@@ -21,6 +22,7 @@ const program = new Command('npm test --')
       .choices(Object.keys(tiers))
       .default(['unit', 'integration']),
   )
+  .option('--except <paths...>', 'files or folders to leave out of the folders')
   .option('--lag', 'delay connections and stall processes at random: a test that fails then has a race')
   .allowUnknownOption()
   .addHelpText(
@@ -32,11 +34,16 @@ const program = new Command('npm test --')
       .join('\n')}`,
   )
   .parse()
-const { quick, tier, lag } = program.opts<{ quick?: true; tier: Tier[]; lag?: true }>()
+const {
+  quick,
+  tier,
+  except = [],
+  lag,
+} = program.opts<{ quick?: true; tier: Tier[]; except?: string[]; lag?: true }>()
 const { flags, paths } = splitArguments(program.args)
 if (paths.length === 0) paths.push('packages', 'examples', 'tools')
 
-const missing = paths.filter(path => !existsSync(path))
+const missing = [...paths, ...except].filter(path => !existsSync(path))
 if (missing.length > 0) program.error(`There is no file or folder ${missing.join(', ')}.`)
 const wanted = quick ? ['unit'] : tier
 const files = paths.flatMap(path => (statSync(path).isDirectory() ? chooseFilesIn(path) : [path]))
@@ -55,14 +62,19 @@ if (files.some(file => /microservices.*\.slow\.test\.ts$/.test(file))) installIf
 // each.
 const concurrency = availableParallelism() * (isLight ? 2 : 1)
 const env = lag ? withLag : {}
-const inOwnProcesses = { flags: [`--test-concurrency=${concurrency}`, ...flags], files: other, env }
-const otherRuns = isLight
-  ? batchesOf(other, file => readFileSync(file, 'utf8')).map(batch => ({
-      flags: [batch.isShared ? '--test-isolation=none' : '--test-concurrency=1', ...flags],
-      files: batch.files,
-      env,
-    }))
-  : [inOwnProcesses]
+// Of the slow tests, only those in simulated time can share a process. The others measure it, or stall it.
+const { batched = [], single = [] } = Object.groupBy(other, file =>
+  isLight || isSimulation(file) ? 'batched' : 'single',
+)
+const batches = [
+  ...batchesOf(batched, file => readFileSync(file, 'utf8')),
+  ...single.map(file => ({ files: [file], isShared: false })),
+]
+const otherRuns = batches.map(batch => ({
+  flags: [batch.isShared ? '--test-isolation=none' : '--test-concurrency=1', ...flags],
+  files: batch.files,
+  env,
+}))
 // In a single process, the unit tests would outlast all others, and leave cores idle.
 const simulations = unit.filter(isSimulation)
 const plainUnits = unit.filter(file => !isSimulation(file))
@@ -74,14 +86,18 @@ const runs = [...unitRuns, ...otherRuns].filter(run => run.files.length > 0)
 const lintCode = quick ? lintUncommitted() : 0
 const code =
   files.length <= maxFilesInDetail || flags.some(needsOwnReport)
-    ? await runInDetail({ ...inOwnProcesses, files })
-    : await runWithSummary(runs, concurrency + 1)
+    ? await runInDetail({ flags: [`--test-concurrency=${concurrency}`, ...flags], files, env })
+    : await runWithSummary(runs, isLight ? concurrency + 1 : concurrency)
 process.exitCode = Math.max(lintCode, code)
 
 function chooseFilesIn(folder: string): string[] {
-  const inTier = testFilesIn(folder).filter(file => wanted.includes(tierOf(file)))
+  const inTier = testFilesIn(folder).filter(file => wanted.includes(tierOf(file)) && !isExcepted(file))
   // Simulated clusters take half of the unit tests' time, so a quick run includes them only on request.
   return quick && !isSimulation(folder) ? inTier.filter(file => !isSimulation(file)) : inTier
+}
+
+function isExcepted(file: string): boolean {
+  return except.some(path => `${resolve(file)}${sep}`.startsWith(`${resolve(path)}${sep}`))
 }
 
 function lintUncommitted(): number {

@@ -3,6 +3,7 @@ import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 
 export const run = promisify(execFile)
 
@@ -33,7 +34,9 @@ export async function fetchJars(
 <groupId>vivarium</groupId><artifactId>interop</artifactId><version>1</version>
 <dependencies>${dependencies.join('\n')}</dependencies></project>\n`,
   )
-  await run('mvn', ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${into}`])
+  const args = ['-q', '-B', '-f', pom, 'dependency:copy-dependencies', `-DoutputDirectory=${into}`]
+  const MAVEN_OPTS = [...shortLived, process.env.MAVEN_OPTS ?? ''].join(' ')
+  await run('mvn', args, { env: { ...process.env, MAVEN_OPTS } })
 }
 
 /**

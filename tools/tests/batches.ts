@@ -1,5 +1,5 @@
 /**
- * Decides which integration tests share a process. In a process of its own, a test file spends more than half
+ * Decides which tests of servers share a process. In a process of its own, a test file spends more than half
  * of its CPU time on loading the servers' code and on running that code before it is optimised.
  */
 import { dirname, sep } from 'node:path'

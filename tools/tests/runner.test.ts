@@ -36,6 +36,17 @@ test('each file is reported when it ends, and the last line has the totals of al
   assert.deepEqual([code, totals], [0, '4 passed, 0 failed, 1 skipped'])
 })
 
+test('--except leaves out a folder, but not a file whose name begins alike', async () => {
+  await using folder = await temporaryFolder()
+  mkdirSync(join(folder.path, 'tea'))
+  for (const name of ['tea/green.test.ts', 'teapot.test.ts'])
+    writeFileSync(join(folder.path, name), `require('node:test').test('${name}', () => {})`)
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined }
+  const args = ['tools/test.ts', folder.path, '--except', join(folder.path, 'tea')]
+  const { stdout } = spawnSync(process.execPath, args, { env, encoding: 'utf8' })
+  assert.deepEqual(stdout.match(/tea\S*\.test\.ts/g), ['teapot.test.ts'])
+})
+
 test('a bug fails the run, although a child process has recovered from it', async () => {
   const bugs = import.meta.resolve('../../packages/platform/src/base/bugs.ts')
   const { code, output } = await npmTest({
