@@ -1,5 +1,6 @@
 // Tests what `npm run release` makes, as users install it: the package `vivarium` from its tarball, from a
-// git address and globally, a client alone, and the single executable.
+// git address and globally, a client alone, and the single executable. package.install.test.ts compares the
+// package with its manual.
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -20,7 +21,7 @@ import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
 import { freePorts, freeWatchPort } from '../packages/test-support/src/free-ports.ts'
 import { until } from '../packages/test-support/src/until.ts'
-import { link, readmeOutputs, redirection, runExamples } from './examples.ts'
+import { readmeOutputs, redirection } from './examples.ts'
 import { commitFolder } from './release/branch.ts'
 import { packClients } from './release/clients.ts'
 import { type Architecture, buildExecutable } from './release/executable/build.ts'
@@ -29,9 +30,9 @@ import { nativeDependencies } from './release/natives.ts'
 import { buildPackage } from './release/package.ts'
 import { runProductionJob } from './release/production-job.ts'
 import { createProject, quietly } from './release/projects.ts'
-import { libraryEntries, publishedPackages, readManifest, root } from './release/published.ts'
+import { publishedPackages, readManifest, root } from './release/published.ts'
 import { canRunAsShipped, runAsShipped } from './release/shipped-tests.ts'
-import { documentsOf, pack, releasedManifest } from './release/tarball.ts'
+import { pack, releasedManifest } from './release/tarball.ts'
 import { pnpmFolder } from './release/toolbox.ts'
 import { Types } from './release/types.ts'
 
@@ -59,42 +60,6 @@ after(() => {
 test('package.json names the native packages that the workspaces need, for installs from a git address', () => {
   const { dependencies, optionalDependencies } = readManifest('.')
   assert.deepEqual({ dependencies, optionalDependencies }, nativeDependencies(publishedPackages()))
-})
-
-test('one tarball has the command and all libraries, and all examples of the README and docs/ run with it', async () => {
-  const command = [process.execPath, join(project, 'node_modules/.bin/vivarium')] as const
-  await runMainJob({ command, folder: project }, ports =>
-    runExamples(
-      project,
-      globSync(['README.md', 'packages/kafkajs/README.md', 'docs/**/*.md'], { cwd: root }),
-      ports,
-      process.execPath,
-    ),
-  )
-  copyFileSync(join(root, 'tools/release/every-library.mjs'), join(project, 'every-library.mjs'))
-  const output = execFileSync(process.execPath, ['every-library.mjs'], {
-    cwd: project,
-    encoding: 'utf8',
-    timeout: 60_000,
-  })
-  assert.match(output, /^read 3; hello was said 3 times$/m)
-})
-
-test('every module that the manual names, and every other public one, loads with import and with require', () => {
-  const named = globSync(['README.md', 'docs/**/*.md'], { cwd: root }).flatMap(
-    page => readFileSync(join(root, page), 'utf8').match(/(?<=['`])vivarium\/[a-z/-]+(?=['`])/g) ?? [],
-  )
-  assert.ok(named.includes('vivarium/kafka/telemetry'))
-  const names = [...new Set([...named, ...libraryEntries().map(({ name }) => name)])]
-  const cwd = join(folder, 'with-peers')
-  createProject(cwd, { vivarium: `file:${tarball}` })
-  for (const peer of ['avsc', '@bufbuild', 'vitest']) link(cwd, peer)
-  const imports = names.map(name => `await import('${name}')`)
-  execFileSync(process.execPath, ['--input-type=module', '--eval', imports.join('\n')], { cwd })
-  // Jest cannot require an ES module either. Vitest is one, and always imports.
-  const flags = ['--no-experimental-require-module', '--input-type=commonjs']
-  const requires = names.filter(name => !name.endsWith('/vitest')).map(name => `require('${name}')`)
-  execFileSync(process.execPath, [...flags, '--eval', requires.join('\n')], { cwd })
 })
 
 test('a public module whose types need an undeclared package fails the build', () => {
@@ -160,20 +125,6 @@ test('publint reports no problem in any tarball', async () => {
       path,
     )
   }
-})
-
-test('the package has its documents and every page that its messages name, and the help says where', () => {
-  const installed = join(project, 'node_modules', 'vivarium')
-  const pages = globSync('lib/**/*.js', { cwd: installed }).flatMap(
-    file => readFileSync(join(installed, file), 'utf8').match(/(?<![\w/])docs\/[a-z/-]+\.md/g) ?? [],
-  )
-  assert.ok(pages.includes('docs/guides/notifications.md'))
-  assert.deepEqual(
-    [...pages, ...documentsOf(releasedManifest())].filter(page => !existsSync(join(installed, page))),
-    [],
-  )
-  const help = execFileSync('npx', ['--no-install', 'vivarium', '--help'], { cwd: project, encoding: 'utf8' })
-  assert.match(help, /The manual is in node_modules.vivarium.docs\./)
 })
 
 test('the README’s servers start one by one from the package alone, as the README says', async t => {

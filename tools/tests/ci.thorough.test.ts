@@ -25,27 +25,75 @@ function runTool(path: string, args: readonly string[], cwd = '.') {
   })
 }
 
-test('Ctrl+C ends .ci/run with all its steps, including those in the background', {
-  skip: process.platform !== 'linux' && 'needs the timeout command of Linux',
-}, async () => {
-  await using folder = await temporaryFolder()
+const onlyLinux = { skip: process.platform !== 'linux' && 'needs the timeout command of Linux' }
+
+/** Copies `.ci/run` into a folder in which every step succeeds at once, except that `.ci/script` runs `script`. */
+function fakeClone(folder: string, script: string) {
   const succeeds = '#!/bin/sh\n'
-  writeFiles(folder.path, {
+  writeFiles(folder, {
     npm: succeeds,
     chromium: succeeds,
+    strace: succeeds,
+    'node_modules/.bin/node': succeeds,
     '.ci/as-newcomer': succeeds,
-    '.ci/script': `#!/bin/sh\ntrap ': >"$1.ended"; exit 1' TERM\nsleep 120 &\n: >"$1.started"\nwait\n`,
+    '.ci/script': `#!/bin/sh\n${script}\n`,
   })
-  cpSync('.ci/run', join(folder.path, '.ci/run'))
-  const env = { ...process.env, PATH: `${folder.path}:${process.env.PATH}` }
-  const run = spawn(join(folder.path, '.ci/run'), { env, detached: true, stdio: 'ignore' })
+  const program = join(folder, '.ci/run')
+  cpSync('.ci/run', program)
+  return { program, env: { ...process.env, PATH: `${folder}:${process.env.PATH}` } }
+}
+
+test('Ctrl+C ends .ci/run with all its steps, including those in the background', onlyLinux, async () => {
+  await using folder = await temporaryFolder()
+  const { program, env } = fakeClone(
+    folder.path,
+    `[ $1 != check ] || exit 0\ntrap ': >"$1.ended"; exit 1' TERM\nsleep 120 &\n: >"$1.started"\nwait`,
+  )
+  const run = spawn(program, { env, detached: true, stdio: 'ignore' })
   const exited = once(run, 'exit')
   const allHave = (state: string) =>
-    ['interop', 'sim', 'check'].every(step => existsSync(join(folder.path, `${step}.${state}`)))
+    ['interop', 'sim', 'test'].every(step => existsSync(join(folder.path, `${step}.${state}`)))
   await until(() => allHave('started'))
   process.kill(-run.pid!, 'SIGINT')
   await until(() => allHave('ended'))
   assert.deepEqual(await exited, [null, 'SIGINT'])
+})
+
+test(
+  '.ci/run stops at once if the static checks fail, but goes on after a failed test',
+  onlyLinux,
+  async () => {
+    await using folder = await temporaryFolder()
+    const runWithFailing = (step: string) => {
+      const { program, env } = fakeClone(folder.path, `[ $1 != ${step} ]`)
+      return spawnSync(program, { env, encoding: 'utf8' })
+    }
+    const stopped = runWithFailing('check')
+    assert.match(stopped.stdout, /^FAILED .* \.ci\/script check\nIn all/m)
+    assert.doesNotMatch(stopped.stdout, /npm test/)
+    const continued = runWithFailing('test')
+    assert.match(continued.stdout, /^FAILED .* test --tier slow.*^passed .* interop --core$/ms)
+    assert.deepEqual([stopped.status, continued.status, runWithFailing('nothing').status], [1, 1, 0])
+  },
+)
+
+test(
+  'when its budget is used up, .ci/run names the step that hangs and those that it leaves out',
+  onlyLinux,
+  async () => {
+    await using folder = await temporaryFolder()
+    const { program, env } = fakeClone(folder.path, '[ $1 != mutate ] || exec sleep 300')
+    const { status, stdout } = spawnSync(program, { env: { ...env, BUDGET_SECONDS: '15' }, encoding: 'utf8' })
+    assert.match(stdout, /^TIMED OUT .* mutate invariants.*^NOT RUN .* interop --core$/ms)
+    assert.match(stdout, /^✖ Error: \.ci\/script mutate .* was still running after \d+ s$/m)
+    assert.equal(status, 1)
+  },
+)
+
+test('a part has no budget', onlyLinux, async () => {
+  await using folder = await temporaryFolder()
+  const { program, env } = fakeClone(folder.path, '')
+  assert.equal(spawnSync(program, ['--part', 'fuzz'], { env: { ...env, BUDGET_SECONDS: '0' } }).status, 0)
 })
 
 test('a part fails if one of its scenarios skips all its tests', async () => {
