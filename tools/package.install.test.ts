@@ -1,7 +1,16 @@
 // Installs the package `vivarium` from its tarball, and checks that it has everything that its manual promises.
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { copyFileSync, cpSync, existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { execFileSync, spawnSync } from 'node:child_process'
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  globSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -69,4 +78,11 @@ test('the package has its documents and every page that its messages name, and t
   )
   const help = execFileSync('npx', ['--no-install', 'vivarium', '--help'], { cwd: project, encoding: 'utf8' })
   assert.match(help, /The manual is in node_modules.vivarium.docs\./)
+})
+
+test('under a script of npm, messages name a command that also works in another terminal', () => {
+  const cwd = mkdtempSync(join(project, 'scripts-'))
+  writeFileSync(join(cwd, 'package.json'), JSON.stringify({ scripts: { kill: 'vivarium kill leader' } }))
+  const { stderr } = spawnSync('npm', ['run', 'kill'], { cwd, encoding: 'utf8' })
+  assert.match(stderr, /npx --no-install vivarium up/)
 })

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { delimiter, dirname, join, resolve } from 'node:path'
+import { basename, delimiter, dirname, join, resolve } from 'node:path'
 import { getRawAsset, isSea } from 'node:sea'
 import { fileURLToPath } from 'node:url'
 import { isWindows } from '@vivarium/platform/internal'
@@ -62,9 +62,12 @@ export const typed: { up: string; upWith: string; vivarium: string; setup: strin
 function own(): string {
   const program = process.argv[1] ?? ''
   if (kind === 'executable') return quoted(/(^|\/)vivarium[^/]*$/.test(program) ? program : process.execPath)
-  const isFound = (process.env.PATH ?? '').split(delimiter).includes(dirname(program))
+  const directory = dirname(program)
+  // npx and npm's scripts put a project's `.bin` on their own PATH, but the user's next terminal lacks it.
+  const isFound =
+    basename(directory) !== '.bin' && (process.env.PATH ?? '').split(delimiter).includes(directory)
   // Outside this project, a plain npx would download and run an unrelated package of the same name.
-  return isFound && process.env.npm_command !== 'exec' ? 'vivarium' : 'npx --no-install vivarium'
+  return isFound ? 'vivarium' : 'npx --no-install vivarium'
 }
 
 /** The command line with which a script can run `vivarium` from any working directory. */
