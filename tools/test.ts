@@ -62,7 +62,7 @@ if (files.some(file => /microservices.*\.slow\.test\.ts$/.test(file))) installIf
 // each.
 const concurrency = availableParallelism() * (isLight ? 2 : 1)
 const env = lag ? withLag : {}
-// Of the slow tests, only those in simulated time can share a process. The others measure it, or stall it.
+// A slow test shares a process only if it runs in simulated time, because the others may measure or stall their process.
 const { batched = [], single = [] } = Object.groupBy(other, file =>
   isLight || isSimulation(file) ? 'batched' : 'single',
 )
