@@ -12,7 +12,8 @@ export interface Manifest {
   private?: boolean
   bin?: Record<string, string>
   files?: string[]
-  exports?: Record<string, string>
+  /** A workspace exports its sources by their paths. Only a built package has conditions. */
+  exports?: Record<string, string | object>
   dependencies?: Record<string, string>
   optionalDependencies?: Record<string, string>
   peerDependencies?: Record<string, string>
@@ -63,8 +64,8 @@ export function publishedPackages(): Published[] {
 
 function entriesOf(folder: string, { exports = {} }: Manifest): Entry[] {
   return Object.entries(exports)
-    .filter(([, target]) => target.endsWith('.ts'))
-    .map(([name, target]) => ({ name, source: posix.join('packages', folder, target) }))
+    .map(([name, target]) => ({ name, source: posix.join('packages', folder, String(target)) }))
+    .filter(({ source }) => source.endsWith('.ts'))
 }
 
 /** The package with the packages of this clone that it imports, directly or not. */
