@@ -22,6 +22,7 @@ export function writeExampleApplications(into: string): void {
     const text = readFileSync(join(into, name), 'utf8')
       .replaceAll('bin/vivarium', 'npx --no-install vivarium')
       .replaceAll('bin/zkCli.sh', 'npx --no-install vivarium zk')
+      .replaceAll('npx --no-install node examples/', 'node ')
       // The manual stays in the package when the examples are copied out of it.
       .replace(/\[([^\]]+)\]\([./]+docs\/[^)]+\)/g, '$1')
     writeFileSync(join(into, name), text)

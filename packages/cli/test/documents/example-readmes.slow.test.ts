@@ -20,6 +20,7 @@ const adapt = (command: string) =>
     .replace(/vivarium kill \S+/, `$& --data '${cluster.folder}'`)
     // npm would run the setup first, which must not change files during the tests.
     .replace(/^npm run example --/, `'${process.execPath}' examples/run.ts`)
+    .replace(/^npx --no-install node/, `'${process.execPath}'`)
 
 for (const example of exampleNames.filter(name => !['big-data', 'real-time-monitoring'].includes(name)))
   test(`every command in the README of the example ${example} works as documented`, t => {
