@@ -76,10 +76,10 @@ test('a rolling upgrade and its rollback keep every record and offset, even afte
   }
   await until(() => rounds > 10, outputs)
   for (const id of [0, 1, 2]) await replace(id, 'SIGTERM', 'present')
-  // The earlier release then runs beside a journal that it does not know.
+  // Each release then starts on a journal that the other one has left behind.
   await replace(0, 'SIGKILL', 'previous')
   await replace(0, 'SIGKILL', 'present')
-  assert.match(brokers[0]!.output, /journal of .* is discarded/)
+  assert.doesNotMatch(brokers[0]!.output, /journal of .* is discarded/)
   for (const id of [0, 1, 2]) await replace(id, 'SIGTERM', 'previous')
   isWriting = false
   await writing
