@@ -230,7 +230,7 @@ test(
     }),
 )
 
-test('a git address of the branch with the built package gives the same', () => {
+test('a git address of the branch with the built package gives the same', async () => {
   const repository = join(folder, 'repository')
   execFileSync('git', ['init', '--quiet', '--initial-branch=package', repository])
   for (const [key, value] of Object.entries({ name: 'test', email: 'test@localhost' }))
@@ -242,6 +242,8 @@ test('a git address of the branch with the built package gives the same', () => 
     encoding: 'utf8',
   })
   assert.match(version, /^\d+\.\d+\.\d+ /)
+  const command = [process.execPath, join(installDir, 'node_modules/.bin/vivarium')] as const
+  await runMainJob({ command, folder: installDir })
 })
 
 test('with -g, the command is installed globally', t => {
