@@ -587,6 +587,11 @@ export interface GssapiSasl extends $platform.KerberosOptions {
     readonly mechanism: 'GSSAPI';
 }
 export type Header = readonly [name: string, value: Buffer | null];
+export interface Health {
+    readonly isAlive: boolean;
+    readonly isReady: boolean;
+    readonly reason: string | null;
+}
 export interface Holding {
     owned: readonly $kafka_protocol.TopicPartition[];
     generationId: number;
@@ -622,6 +627,7 @@ export interface JobOptions {
 }
 export declare class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
     constructor(cluster: Cluster, options: JobQueueOptions | WithTopics<JobQueueOptions, K, V>);
+    get health(): Health;
     eachJob(process: (job: Job<K, V>) => unknown, options?: JobOptions): Promise<void>;
     [Symbol.asyncIterator](): AsyncGenerator<Job<K, V>, void, void>;
     close(options?: CloseOptions): Promise<void>;
@@ -632,6 +638,7 @@ export interface JobQueueOptions {
     topics: readonly (string | RegExp)[];
     startAt?: 'earliest' | 'latest';
     rackId?: string;
+    maxJobMs?: number;
 }
 export type JsonSchemaValue<S> = S extends {
     const: infer Value;

@@ -388,6 +388,7 @@ export interface Row {
 export interface Running extends AsyncDisposable {
     readonly done: Promise<void>;
     readonly status: TaskStatus;
+    readonly health: $kafka_client.Health;
     readonly address: string | null;
     table<K, V>(table: Table<K, V>): RemoteTable<K, V>;
     pause(): void;

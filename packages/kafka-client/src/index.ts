@@ -46,6 +46,7 @@ export {
   RequestTimeoutError,
   ServerError,
 } from './common/errors.ts'
+export type { Health } from './common/health.ts'
 export type {
   Header,
   Membership,

@@ -1,3 +1,4 @@
+export type { Health } from '@vivarium/kafka-client'
 export { type App, app } from './app.ts'
 export type { CalledRecord } from './calls/calls.ts'
 export type { CallOptions } from './calls/limits.ts'

@@ -22,6 +22,7 @@ export interface AbortedTransaction {
 
 const maxBatchBytes = 256 * 1024 * 1024
 const noHeaders: readonly Header[] = []
+const noBytes = Buffer.alloc(0)
 
 /**
  * Iterates over fetched records without creating an object per record. `next` advances to the next record,
@@ -30,7 +31,7 @@ const noHeaders: readonly Header[] = []
  * which arrive because brokers send whole batches.
  */
 export class RecordCursor {
-  buffer: Buffer = Buffer.alloc(0)
+  buffer: Buffer = noBytes
   offset = -1
   timestampMs = -1
   /** Position of the key in `buffer`; −1 if the record has none. */
@@ -39,6 +40,8 @@ export class RecordCursor {
   /** Position of the value in `buffer`; −1 for a tombstone. */
   valueStart = -1
   valueEnd = -1
+  /** The size of the record before compression. */
+  sizeBytes = 0
   #headersAt = 0
   /** The offset to fetch next: after the last complete batch. */
   readonly nextOffset: number
@@ -82,7 +85,11 @@ export class RecordCursor {
    */
   next(): boolean {
     for (;;) {
-      if (this.#left === 0 && !this.#batches.next()) return false
+      if (this.#left === 0 && !this.#batches.next()) {
+        // Callers keep the cursors of a whole response, which must not each keep a decompressed batch.
+        this.buffer = noBytes
+        return false
+      }
       try {
         if (this.#left === 0) this.#openBatch()
         while (this.#left > 0) {
@@ -112,6 +119,16 @@ export class RecordCursor {
    */
   get batch(): BatchCursor {
     return this.#batches
+  }
+
+  /** The size of all its batches, as they were fetched. */
+  get fetchedBytes(): number {
+    return this.#batches.buffer.length
+  }
+
+  /** The size of the current batch after decompression; 0 if it was not compressed. */
+  get decompressedBytes(): number {
+    return this.buffer === this.#batches.buffer ? 0 : this.buffer.length
   }
 
   /** Position after the record in `buffer`. */
@@ -198,7 +215,8 @@ export class RecordCursor {
 
   #readRecord(): void {
     this.#soundOffset = this.offset
-    const end = this.#varint() + this.#at
+    this.sizeBytes = this.#varint()
+    const end = this.sizeBytes + this.#at
     if (end > this.#end) throw new MalformedBytesError(`a record ends at ${end}, its batch at ${this.#end}`)
     this.#at++
     const timestampMs = this.#varlong() + this.#baseTimestampMs

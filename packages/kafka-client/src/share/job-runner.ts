@@ -9,6 +9,7 @@ import { GroupEvents } from '../consumer/group-events.ts'
 import { type Decoder, DecoderError } from '../formats/decoding.ts'
 import type { DeadLetterQueue } from './dead-letter-queue.ts'
 import { type HeldJob, type Job, retryDelayMs } from './job.ts'
+import type { QueueHealth } from './queue-health.ts'
 
 export type JobHandler = (job: Job<unknown, unknown>) => unknown
 
@@ -27,8 +28,10 @@ export class JobRunner {
   readonly callbacks = new Callbacks()
   readonly #cluster: Cluster
   readonly #decoder: Decoder | null
+  readonly #health: QueueHealth
 
-  constructor(cluster: Cluster, groupId: string, decoder: Decoder | null) {
+  constructor(cluster: Cluster, groupId: string, decoder: Decoder | null, health: QueueHealth) {
+    this.#health = health
     this.#cluster = cluster
     this.#decoder = decoder
     this.events = new GroupEvents(cluster, groupId)
@@ -50,8 +53,14 @@ export class JobRunner {
       const writing = policy.deadLetters?.watch(job)
       if (writing) await writing
       const decoded = this.#decoder === null ? job : await this.decode(job, policy, stopping)
-      if (decoded !== null && job.verdict === null)
-        await this.#call(job, () => this.callbacks.run(() => handler(decoded)))
+      if (decoded !== null && job.verdict === null) {
+        const endCall = this.#health.callBegan(job)
+        try {
+          await this.#call(job, () => this.callbacks.run(() => handler(decoded)))
+        } finally {
+          endCall?.()
+        }
+      }
       job.finish()
     } catch (thrown) {
       if (isFatal(thrown)) {

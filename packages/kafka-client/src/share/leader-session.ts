@@ -28,7 +28,7 @@ const opening = 0
 const closing = -1
 /** Makes brokers acquire no more records than requested, instead of whole batches. */
 const exactCount = 1
-const maxFetchBytes = 50 * 1024 * 1024
+const maxFetchBytes = 16 * 1024 * 1024
 const answerMs = 10_000
 /** The only sign of a group that has `share.renew.acknowledge.enable=false`. */
 const noRenewal = /renew.*not enabled/i

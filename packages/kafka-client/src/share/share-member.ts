@@ -36,6 +36,8 @@ const leaveTimeoutMs = 5_000
  */
 export class ShareMember {
   readonly id: string
+  /** Whether the group has ever accepted this member. */
+  hasJoined = false
   readonly #cluster: Cluster
   readonly #groupId: string
   readonly #rackId: string | null
@@ -159,6 +161,7 @@ export class ShareMember {
     if (code === errorCode.GROUP_ID_NOT_FOUND || code === errorCode.INCONSISTENT_GROUP_PROTOCOL)
       throw otherKind(this.#groupId)
     check(code, `membership in queue ${this.#groupId}`, errorMessage)
+    this.hasJoined = true
     this.#epoch = memberEpoch
     this.#intervalMs = heartbeatIntervalMs
     if (told !== this.#toldTopics) this.#hopes = names.length === 0 ? 0 : maxHopeful

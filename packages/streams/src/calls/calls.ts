@@ -1,4 +1,4 @@
-import { CircuitBreaker } from '@vivarium/kafka-client/internal'
+import { CircuitBreaker, KeyQueues } from '@vivarium/kafka-client/internal'
 import { Fifo } from '@vivarium/platform'
 import type { KeptRecord, RecordInfo } from '../record-info.ts'
 import { Caller, type CallTimers } from './caller.ts'
@@ -23,7 +23,9 @@ export interface CallHost extends CallTimers {
 }
 
 interface Call {
+  readonly keyId: unknown
   readonly record: KeptRecord
+  readonly ask: (record: CalledRecord) => unknown
   readonly handOn: (answer: unknown) => void
   outcome: { readonly answer: unknown } | { readonly error: unknown } | null
 }
@@ -41,8 +43,9 @@ export class Calls {
   readonly #breaker: CircuitBreaker | null
   readonly #caller: Caller
   readonly #waiting = new Fifo<Call>()
-  readonly #rows = new Map<unknown, { last: Promise<void>; length: number }>()
-  #fullRows = 0
+  readonly #keys = new KeyQueues<Call>()
+  /** The number of keys that have reached `maxCallsPerKey`. */
+  #fullKeys = 0
   #change: PromiseWithResolvers<void> | null = null
   #hasNoInput = false
 
@@ -71,7 +74,7 @@ export class Calls {
   /** Whether the task should wait before it takes more records. */
   get isFull(): boolean {
     if (this.isPaused) return !this.wantsProbe
-    return this.#waiting.length >= this.#limits.concurrency || this.#fullRows > 0
+    return this.#waiting.length >= this.#limits.concurrency || this.#fullKeys > 0
   }
 
   /** Whether the circuit breaker is open, so that calls may not finish for a long time. */
@@ -111,14 +114,23 @@ export class Calls {
     ask: (record: CalledRecord) => unknown,
     handOn: (answer: unknown) => void,
   ): void {
-    const call: Call = { record, handOn, outcome: null }
+    const keyId = typeof key === 'object' && key !== null ? idOfKey(key) : key
+    const call: Call = { keyId, record, ask, handOn, outcome: null }
     this.#waiting.push(call)
     this.begun++
     this.#hasNoInput = false
-    this.#serialize(key, () => this.#caller.call(signal => ask({ ...record.info, signal }))).then(
-      answer => this.#settle(call, { answer }),
-      (error: unknown) => this.#settle(call, { error }),
-    )
+    const mayStart = this.#keys.add(keyId, call)
+    if (this.#keys.lengthOf(keyId) === maxCallsPerKey) this.#fullKeys++
+    if (mayStart) this.#start(call)
+  }
+
+  #start(call: Call): void {
+    this.#caller
+      .call(signal => call.ask({ ...call.record.info, signal }))
+      .then(
+        answer => this.#settle(call, { answer }),
+        (error: unknown) => this.#settle(call, { error }),
+      )
   }
 
   /**
@@ -141,6 +153,9 @@ export class Calls {
 
   #settle(call: Call, outcome: Call['outcome']): void {
     call.outcome = outcome
+    if (this.#keys.lengthOf(call.keyId) === maxCallsPerKey) this.#fullKeys--
+    const next = this.#keys.finish(call.keyId)
+    if (next !== undefined) this.#start(next)
     if (call === this.#waiting.peek()) this.#changed()
   }
 
@@ -148,23 +163,5 @@ export class Calls {
     this.#change?.resolve()
     this.#change = null
     this.#host.wake()
-  }
-
-  /** Serializes the calls of one key. */
-  #serialize<T>(key: unknown, act: () => Promise<T>): Promise<T> {
-    if (key === null) return act()
-    const id = typeof key === 'object' ? idOfKey(key) : key
-    const row = this.#rows.get(id) ?? { last: Promise.resolve(), length: 0 }
-    this.#rows.set(id, row)
-    row.length++
-    if (row.length === maxCallsPerKey) this.#fullRows++
-    const result = row.length === 1 ? act() : row.last.then(act)
-    const leave = () => {
-      if (row.length === maxCallsPerKey) this.#fullRows--
-      row.length--
-      if (row.length === 0) this.#rows.delete(id)
-    }
-    row.last = result.then(leave, leave)
-    return result
   }
 }

@@ -61,6 +61,23 @@ export class PartitionQueue {
     return this.#chunks.length > maxWaitingChunks
   }
 
+  get isEmpty(): boolean {
+    return this.#chunks.length === 0
+  }
+
+  /** Whether fetched records wait for `open`. */
+  get isUnopened(): boolean {
+    return this.head === null && !this.#awaitsSchema && !this.isEmpty
+  }
+
+  get fetchedBytes(): number {
+    return this.#chunks.reduce((sum, { fetchedBytes }) => sum + fetchedBytes, 0)
+  }
+
+  get decompressedBytes(): number {
+    return this.#chunks[0]?.decompressedBytes ?? 0
+  }
+
   /**
    * Whether the partition has records that are not fetched yet, or that wait for a schema. Records of other
    * partitions must not overtake them.
@@ -93,7 +110,11 @@ export class PartitionQueue {
     if (isRewind) this.confirmedEnd = 0
     this.#chunks.push(records)
     this.endOffset = endOffset
-    if (this.head === null && !this.#awaitsSchema) this.advance()
+  }
+
+  /** Moves to the first of the records that have arrived while the queue was empty, which decompresses its batch. */
+  open(): void {
+    if (this.isUnopened) this.advance()
   }
 
   /** Moves to the next record. */

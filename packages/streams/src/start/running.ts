@@ -1,3 +1,4 @@
+import type { Health } from '@vivarium/kafka-client'
 import type { Table } from '../dsl/table.ts'
 import type { RemoteTable } from '../queries/remote.ts'
 
@@ -16,6 +17,12 @@ export interface Running extends AsyncDisposable {
    */
   readonly done: Promise<void>
   readonly status: TaskStatus
+  /**
+   * Whether the application is alive and ready, for the probes of an orchestrator. It is alive until it stops, also
+   * during retries, pauses and restores. It is ready once it has restored its first tasks, and stays so during
+   * rebalances and outages of the brokers.
+   */
+  readonly health: Health
   /** Address of this process's query server; null without `queries`. */
   readonly address: string | null
   /**

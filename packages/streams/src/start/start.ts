@@ -4,7 +4,7 @@ import { type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
 import { Queries } from '../queries/remote.ts'
 import { QueryServer } from '../queries/server.ts'
 import { Instance } from '../runtime/instance.ts'
-import { sameAddressProblem } from '../runtime/membership.ts'
+import { isAddressAmbiguous, sameAddressProblem } from '../runtime/membership.ts'
 import type { StartOptions } from '../runtime/options.ts'
 import { type StateFolders, StateInMemory } from '../runtime/state-folders.ts'
 import type { Topology } from '../topology.ts'
@@ -23,6 +23,9 @@ function runningOf(instance: Instance, queries: Queries, server: QueryServer | n
     get status() {
       const { running, restoring, standbys } = instance.tasks
       return { running: [...running.keys()].sort(), restoring: restoring.sort(), standby: standbys.sort() }
+    },
+    get health() {
+      return instance.health.current
     },
     table: table => queries.table(table),
     pause() {
@@ -44,7 +47,8 @@ export async function start(topology: Topology, options: StartOptions): Promise<
     const instance = new Instance(topology, options, folders)
     if (topology.formats !== undefined) topology.formats.warn = message => instance.warn(message)
     const queries = new Queries(instance.cluster, topology, async () => {
-      if (instance.isAddressAmbiguous) throw new KafkaError(sameAddressProblem(instance.address!))
+      if (isAddressAmbiguous(instance.work, instance.address))
+        throw new KafkaError(sameAddressProblem(instance.address!))
       const { owners, standbys } = instance.work
       return { owners, standbys, access: options.queries ?? {} }
     })

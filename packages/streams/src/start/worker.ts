@@ -24,8 +24,10 @@ const running = await application.start({
   onError,
   onEvent: event => tell({ type: 'event', event }),
 })
+const tellStatus = () => tell({ type: 'status', status: running.status, health: running.health })
+tellStatus()
 tell({ type: 'started', address: running.address })
-const timer = setInterval(() => tell({ type: 'status', status: running.status }), 200)
+const timer = setInterval(tellStatus, 200)
 parentPort!.on('message', (order: WorkerOrder) => running[order]())
 try {
   await running.done

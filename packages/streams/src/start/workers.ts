@@ -1,8 +1,11 @@
 import { on, once } from 'node:events'
 import { isMainThread, Worker } from 'node:worker_threads'
+import type { Health } from '@vivarium/kafka-client'
+import { healthy, notAlive } from '@vivarium/kafka-client/internal'
 import { type CommitReport, diagnostics, report } from '../diagnostics.ts'
 import type { Table } from '../dsl/table.ts'
 import type { RemoteTable } from '../queries/remote.ts'
+import { InstanceHealth } from '../runtime/instance-health.ts'
 import {
   clusterOptionsOf,
   type QueryOptions,
@@ -26,10 +29,13 @@ export type WorkerOrder = 'pause' | 'resume' | 'close'
 /** Messages of a worker thread. */
 export type WorkerMessage =
   | { readonly type: 'started'; readonly address: string | null }
-  | { readonly type: 'status'; readonly status: TaskStatus }
+  | { readonly type: 'status'; readonly status: TaskStatus; readonly health: Health }
   | { readonly type: 'event'; readonly event: StreamsEvent }
   | { readonly type: 'log'; readonly level: 'warn' | 'info' | 'debug'; readonly text: string }
   | { readonly type: 'commit'; readonly report: CommitReport }
+
+/** A thread that sends no status for this long hangs in a step. It equals a consumer's `maxPollIntervalMs`. */
+const maxSilenceMs = 300_000
 
 const script = new URL(import.meta.url.endsWith('.ts') ? './worker.ts' : './worker.js', import.meta.url)
 
@@ -41,6 +47,9 @@ export class Workers implements Running {
   readonly done: Promise<void>
   readonly #threads: readonly Worker[]
   readonly #status = new Map<Worker, TaskStatus>()
+  readonly #threadHealth = new Map<Worker, { health: Health; atMs: number }>()
+  /** Replaces the health of the threads once they are closing. */
+  readonly #ending = new InstanceHealth()
   readonly #reading: Reading
   address: string | null = null
   #isClosing = false
@@ -57,10 +66,17 @@ export class Workers implements Running {
     const ended = Promise.all(exits)
     // If one thread fails, the others are stopped, too.
     ended.catch(() => this.close())
+    ended.then(
+      () => this.#ending.ended(),
+      error => this.#ending.ended(error),
+    )
     this.done = ended.then(() => {})
     for (const thread of threads)
       thread.on('message', (message: WorkerMessage) => {
-        if (message.type === 'status') this.#status.set(thread, message.status)
+        if (message.type === 'status') {
+          this.#status.set(thread, message.status)
+          this.#threadHealth.set(thread, { health: message.health, atMs: performance.now() })
+        }
         if (message.type === 'commit') diagnostics.commit.publish(message.report)
         if (message.type === 'event') report(applicationId, message.event, options)
         if (message.type === 'log' && options.logger) options.logger[message.level]?.(message.text)
@@ -115,6 +131,16 @@ export class Workers implements Running {
     }
   }
 
+  get health(): Health {
+    if (this.#isClosing) return this.#ending.current
+    const all = [...this.#threadHealth.values()].map(({ health, atMs }) =>
+      performance.now() - atMs > maxSilenceMs
+        ? notAlive(`a step has blocked its thread for more than ${maxSilenceMs} ms`)
+        : health,
+    )
+    return all.find(({ isAlive }) => !isAlive) ?? all.find(({ isReady }) => !isReady) ?? healthy
+  }
+
   table<K, V>(table: Table<K, V>): RemoteTable<K, V> {
     return this.#reading.table(table)
   }
@@ -132,7 +158,10 @@ export class Workers implements Running {
   }
 
   async close(): Promise<void> {
-    if (!this.#isClosing) this.#tell('close')
+    if (!this.#isClosing) {
+      this.#tell('close')
+      this.#ending.closing()
+    }
     this.#isClosing = true
     await this.done.catch(() => {})
     await this.#reading.close()
