@@ -2,6 +2,7 @@
 
 export { conceal, concealInError } from '../conceal.ts'
 export { type Refuse, stopStart } from '../config.ts'
+export { resolveDataDirectory } from '../config-directory.ts'
 export {
   allowedProvidersFlag,
   isProviderKey,

@@ -1,6 +1,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { rm, stat } from 'node:fs/promises'
 import { parseProperties } from '@vivarium/platform'
+import { resolveDataDirectory } from '@vivarium/platform/internal'
 import { nodeDisk } from '@vivarium/platform/node'
 import { needlessFiles, versionFolder } from '@vivarium/zookeeper-server/files'
 import { dryRunNotice, dryRunOption } from '../../tool/conventions.ts'
@@ -69,7 +70,9 @@ async function directoriesOf(words: readonly string[], config: string | null): P
   const properties = parseProperties(await readNamedFile(file), file)
   const data = properties.get('dataDir')?.value.trim()
   if (!data) throw new ToolError(`${file} has no dataDir`)
-  return [properties.get('dataLogDir')?.value.trim() || data, data]
+  return [properties.get('dataLogDir')?.value.trim() || data, data].map(path =>
+    resolveDataDirectory(path, file),
+  ) as [string, string]
 }
 
 function existing(directory: string): string {

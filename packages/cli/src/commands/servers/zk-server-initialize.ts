@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { ConfigError, type FileLock, lockDirectory, parseProperties } from '@vivarium/platform'
+import { resolveDataDirectory } from '@vivarium/platform/internal'
 import { nodeDisk } from '@vivarium/platform/node'
 import { versionFolder } from '@vivarium/zookeeper-server/files'
 import { dryRunNotice, dryRunOption } from '../../tool/conventions.ts'
@@ -35,7 +36,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, _, out)
   const settings = parseProperties(await readNamedFile(file), file)
   const directories = ['dataDir', 'dataLogDir'].flatMap(key => {
     const path = settings.get(key)?.value.trim()
-    return path ? [{ key, path: resolve(path), where: file }] : []
+    return path ? [{ key, path: resolveDataDirectory(path, file), where: file }] : []
   })
   if (directories[0]?.key !== 'dataDir') throw new ToolError(`Unable to determine dataDir from ${file}`)
   const dataDir = directories[0].path

@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { decodeText, type Property, parseProperties } from '@vivarium/platform'
-import { isWindows } from '@vivarium/platform/internal'
+import { isWindows, resolveDataDirectory } from '@vivarium/platform/internal'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import { nodeNetwork } from '@vivarium/platform/node'
 import type { CommandIo } from '../../io.ts'
@@ -94,8 +94,9 @@ function readInstance(environment: ZkEnvironment): Instance {
     throw new ToolError(`${configFile} does not exist. Fix: ${fix}`)
   }
   const settings = parseProperties(readFileSync(configFile), configFile)
-  const dataDir = settings.get('dataDir')?.value.trim()
-  if (!dataDir) throw new ToolError(`${configFile} has no dataDir. Fix: add dataDir=/some/directory`)
+  const given = settings.get('dataDir')?.value.trim()
+  if (!given) throw new ToolError(`${configFile} has no dataDir. Fix: add dataDir=/some/directory`)
+  const dataDir = resolveDataDirectory(given, configFile)
   const id = readIfPresent(join(dataDir, 'myid'))?.trim() ?? null
   return {
     ...environment,
