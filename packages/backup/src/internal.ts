@@ -33,7 +33,7 @@ export {
   timeOfBackup,
 } from './repository/format.ts'
 export { markerName } from './repository/object-names.ts'
-export { expiredAmong, expiringNext, type PruningRule } from './repository/prune.ts'
+export { expiredBackups, expiringNext, type PruningRule } from './repository/prune.ts'
 export { Repository } from './repository/repository.ts'
 export { restoreBackup } from './restore/restore-backup.ts'
 export {
@@ -42,6 +42,7 @@ export {
   type RestorePlan,
   withRestorePlan,
 } from './restore/restore-plan.ts'
+export { lookalikesAmong } from './rewind/ownership.ts'
 export { rewindApplication } from './rewind/rewind.ts'
 export { type RewindPlan, withRewindPlan } from './rewind/rewind-plan.ts'
 export { pruneBackups } from './take/expire-backups.ts'

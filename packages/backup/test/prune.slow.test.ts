@@ -140,3 +140,32 @@ test('a repository that rejects writes can be pruned, but only while connected t
   await assertOnlyNeededObjects(site)
   await site.verify()
 })
+
+test('the last backup of a topic stays while later backups exclude that topic', async () => {
+  const site = await stage({ brokers: 1 })
+  await create(site)
+  await write(site, 3)
+  const older = (await site.backUp()).backup.id
+  const last = (await site.backUp()).backup.id
+  const excluding = { ...keepNone, excludedTopics: ['t'] }
+  const first = await site.backUp(excluding)
+  assert.deepEqual(first.pruned, [older])
+  assert.deepEqual((await site.backUp(excluding)).pruned, [first.backup.id])
+  assert.deepEqual(await site.run(pruneBackups(site.connections, () => true)), [])
+  assert.match(
+    site.warnings.join(),
+    new RegExp(`${last} is not pruned, because later backups leave out t\\.`),
+  )
+  assert.equal((await site.verify(last)).id, last)
+  await assertOnlyNeededObjects(site)
+  const dropping = Object.assign(() => true, { dropsExcluded: true })
+  assert.deepEqual(await site.run(pruneBackups(site.connections, dropping)), [last])
+})
+
+test('once a backup has the topic again, its earlier backup is pruned', async () => {
+  const site = await stage({ brokers: 1 })
+  await create(site)
+  const { id } = (await site.backUp()).backup
+  await site.backUp({ ...keepNone, excludedTopics: ['t'] })
+  assert.ok((await site.backUp(keepNone)).pruned.includes(id))
+})

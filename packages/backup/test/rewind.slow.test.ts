@@ -237,3 +237,20 @@ test('an application starts in a cluster that was restored from an earlier backu
   await deployer(target)()
   assert.equal((await latestTotals(target)).tea, 9)
 })
+
+test('a rewind leaves alone the topics of others whose names look like the application’s', async () => {
+  const { run, admin, cluster, backUp, rewind, read, deploy, latest } = await setUp()
+  const names = ['shop-customers-changelog', 'shop-customers-repartition']
+  await run(admin.createTopics(names.map(name => ({ name, partitions: 1 }))))
+  const write = () => run(new Producer(cluster).send(names.map(topic => ({ topic, value: 'x' }))))
+  await write()
+  await backUp()
+  await write()
+  const before = await latest()
+  const { deleted } = await rewind()
+  for (const name of ['shop-items-repartition', 'shop-totals-changelog'])
+    assert.ok(deleted.includes(name), name)
+  for (const name of names) assert.equal((await read(name)).length, 2)
+  await deploy()
+  assert.deepEqual(await latest(), before)
+})

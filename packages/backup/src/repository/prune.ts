@@ -11,6 +11,7 @@
  * that need an object may not be consecutive.
  */
 import { BackupError } from '../backup-error.ts'
+import { matches } from '../name-patterns.ts'
 import { chunksOf, inParallel, smallTransfers } from '../parallel.ts'
 import { type Backup, partitionsOf, type SavedPartition, timeOfBackup } from './format.ts'
 import { listLeases, type RepositoryAccess } from './leases.ts'
@@ -25,7 +26,11 @@ import {
 } from './object-names.ts'
 import type { Repository } from './repository.ts'
 
-export type PruningRule = (backup: Pick<Backup, 'id' | 'timeMs'>, newerCount: number) => boolean
+export interface PruningRule {
+  (backup: Pick<Backup, 'id' | 'timeMs'>, newerCount: number): boolean
+  /** Whether even the last backup of a topic expires, if later backups leave that topic out. */
+  readonly dropsExcluded?: boolean
+}
 
 export interface Pruning extends RepositoryAccess {
   /** Rejects if this run no longer holds the cluster's lock. */
@@ -35,20 +40,62 @@ export interface Pruning extends RepositoryAccess {
 const removalsPerLockCheck = 256
 
 /**
- * Returns the ids of the backups that have expired according to `isExpired`. `earlierIds` lists all backups
- * except the newest, which never expires.
+ * Returns the ids of the backups that have expired, oldest first. The newest backup never expires, and neither does
+ * the last backup of a topic that the newest one leaves out.
  */
-export function expiredAmong(earlierIds: readonly string[], isExpired: PruningRule): string[] {
+export async function expiredBackups(
+  access: Pick<RepositoryAccess, 'repository' | 'reporter'>,
+  ids: readonly string[],
+  isExpired: PruningRule,
+): Promise<string[]> {
+  const expired = expiredAmong(ids.slice(0, -1), isExpired)
+  if (expired.length === 0 || isExpired.dropsExcluded) return expired
+  const { skipped } = await access.repository.read(ids.at(-1)!)
+  return withoutLastCopies(access, { ids, expired }, new Set(skipped.map(({ name }) => name)))
+}
+
+/** Returns the ids of the backups that would expire with the next backup, newest first. */
+export async function expiringNext(
+  access: Pick<RepositoryAccess, 'repository' | 'reporter'>,
+  isExpired: PruningRule,
+  excludedTopics: readonly string[],
+): Promise<string[]> {
+  const { repository } = access
+  // The repository does not exist until the first backup creates it, so nothing can expire.
+  if (!(await repository.has(markerName))) return []
+  const ids = await repository.ids()
+  const expired = expiredAmong(ids, isExpired)
+  if (expired.length === 0 || excludedTopics.length === 0 || isExpired.dropsExcluded) return expired.reverse()
+  const { topics, skipped } = await repository.read(ids.at(-1)!)
+  const names = [...topics, ...skipped].map(({ name }) => name)
+  const leftOut = names.filter(name => excludedTopics.some(pattern => matches(name, pattern)))
+  return (await withoutLastCopies(access, { ids, expired }, new Set(leftOut))).reverse()
+}
+
+/** `earlierIds` lists all backups except the newest. */
+function expiredAmong(earlierIds: readonly string[], isExpired: PruningRule): string[] {
   return earlierIds.filter((id, index) =>
     isExpired({ id, timeMs: timeOfBackup(id) }, earlierIds.length - index),
   )
 }
 
-/** Returns the ids of the backups that would expire with the next backup, newest first. */
-export async function expiringNext(repository: Repository, isExpired: PruningRule): Promise<string[]> {
-  // The repository does not exist until the first backup creates it, so nothing can expire.
-  if (!(await repository.has(markerName))) return []
-  return expiredAmong(await repository.ids(), isExpired).reverse()
+/** Reads only the oldest of the backups that stay. If a later one has the topic, that frees the expired one in its turn. */
+async function withoutLastCopies(
+  access: Pick<RepositoryAccess, 'repository' | 'reporter'>,
+  { ids, expired }: { ids: readonly string[]; expired: readonly string[] },
+  leftOut: Set<string>,
+): Promise<string[]> {
+  const removable = new Set(expired)
+  for (const id of ids.slice(0, ids.indexOf(expired.at(-1)!) + 2).reverse()) {
+    if (leftOut.size === 0) break
+    const backup = await unlessDamaged(access, () => access.repository.read(id))
+    const names = (backup?.topics ?? []).map(({ name }) => name).filter(name => leftOut.delete(name))
+    if (names.length > 0 && removable.delete(id))
+      access.reporter.warn(
+        `Backup ${id} is not pruned, because later backups leave out ${names.join(', ')}. Fix: back up without excluding that, or pass --drop-excluded`,
+      )
+  }
+  return [...removable]
 }
 
 /** Removes the `expired` backups that nobody is reading. Returns their ids, newest first. */
@@ -128,7 +175,10 @@ async function isLeased({ repository, reporter, clock }: Pruning, id: string): P
  * Runs `read`. If `read` finds a damaged backup, this function warns and returns null instead of rejecting,
  * because damage to an old backup must not make every new backup fail.
  */
-function unlessDamaged<T>({ reporter }: Pruning, read: () => Promise<T>): Promise<T | null> {
+function unlessDamaged<T>(
+  { reporter }: Pick<Pruning, 'reporter'>,
+  read: () => Promise<T>,
+): Promise<T | null> {
   return read().catch(error => {
     if (!(error instanceof BackupError)) throw error
     reporter.warn(`Some unused objects stay until a damaged backup has been pruned. ${error.message}`)

@@ -9,7 +9,7 @@ import {
   lockCluster,
   repositoryAccess,
 } from '../connections.ts'
-import { expiredAmong, type PruningRule, prune, sweep } from '../repository/prune.ts'
+import { expiredBackups, type PruningRule, prune, sweep } from '../repository/prune.ts'
 import { activeMarkers, backupIdsOf, readRestoreMarkers } from '../restore-markers.ts'
 
 /** Nothing is pruned if this machine's clock is further ahead of ZooKeeper's clock than this. */
@@ -43,7 +43,7 @@ export async function pruneBackups(connections: Connections, isExpired: PruningR
 
 /** Returns the backups that have expired and are safe to remove. `ids` lists all backups, oldest first. */
 export async function selectExpired(
-  { cluster, reporter }: Connections,
+  { cluster, repository, reporter }: Connections,
   lock: ClusterLock,
   {
     ids,
@@ -51,7 +51,7 @@ export async function selectExpired(
     backupsInUse,
   }: { ids: readonly string[]; isExpired: PruningRule; backupsInUse: ReadonlySet<string> },
 ): Promise<string[]> {
-  const expired = new Set(expiredAmong(ids.slice(0, -1), isExpired))
+  const expired = new Set(await expiredBackups({ repository, reporter }, ids, isExpired))
   if (expired.size === 0) return []
   // Compare the local clock with ZooKeeper's. If the local clock has jumped ahead, all backups would seem to
   // have expired.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { Admin, Cluster, TransactionalProducer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, TransactionalProducer } from '@vivarium/kafka-client'
 import { startCluster, type TestCluster } from '../../../testing/src/index.ts'
 import { runCommand } from '../run-command.ts'
 
@@ -83,4 +83,27 @@ test('vivarium consume shows committed records and names an open transaction, wh
     const all = await run('kafka-console-consumer', '--topic payments --from-beginning --max-messages 3')
     assert.equal(all.stdout, 'aborted\npaid\nopen\n')
   })
+})
+
+test('no reset of one of our applications deletes a topic that only has a name like its own', async () => {
+  const own = ['store-step-descriptions-changelog', 'store-totals-changelog']
+  const others = ['store-customers-changelog', 'store-customers-repartition']
+  await new Admin(cluster).createTopics([
+    ...[...own, ...others].map(name => ({ name, partitions: 1 })),
+    { name: 'store-items-repartition', partitions: 1, configs: { 'retention.ms': '-1' } },
+  ])
+  await using producer = new Producer(cluster)
+  await producer.send({ topic: own[0]!, key: 'totals', value: '{}' })
+  for (let resets = 0; resets < 2; resets++) {
+    const { exitCode, stdout, stderr } = await run(
+      'kafka-streams-application-reset',
+      '--application-id store',
+    )
+    assert.equal(exitCode, 0)
+    assert.match(
+      stdout + stderr,
+      /Keeping store-customers-changelog, store-customers-repartition, which store has not/,
+    )
+    assert.deepEqual(Object.keys(await partitionCounts('store')).toSorted(), [...others, own[0]])
+  }
 })

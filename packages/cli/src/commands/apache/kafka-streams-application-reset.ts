@@ -57,10 +57,15 @@ export const run = tool<keyof typeof spec.options>(
         out.text(
           '----Dry run displays the actions which will be performed when running Streams Reset Tool----\n',
         )
-      const internal = await internalTopicsOf(cluster, application, options)
+      const { internal, lookalikes } = await internalTopicsOf(cluster, application, options)
+      if (lookalikes.length > 0)
+        out.notice(
+          `Keeping ${lookalikes.join(', ')}, which ${application} has not created. To delete such a topic, name it with --internal-topics.`,
+        )
       warnOfLostState(internal, options, out)
       const areAllFound = await resetInput(cluster, application, options, out)
       await deleteInternalTopics(cluster, internal, options, out)
+      if (lookalikes.length > 0 && !options.has('dry-run')) await markAsOurs(cluster, application)
       return areAllFound ? 0 : 1
     })
   },
@@ -122,8 +127,8 @@ async function resetInput(
   return missing.length === 0
 }
 
-/** Returns the topics to delete. Throws a ToolError if one of them may belong to another application. */
-async function internalTopicsOf(cluster: Cluster, application: string, options: Options): Promise<string[]> {
+/** Returns the topics to delete, and those that only have such a name. Throws a ToolError if one of them may belong to another application. */
+async function internalTopicsOf(cluster: Cluster, application: string, options: Options) {
   const named = listOf(options.value('internal-topics'))
   const isInternal = (name: string) =>
     name.startsWith(`${application}-`) &&
@@ -134,18 +139,28 @@ async function internalTopicsOf(cluster: Cluster, application: string, options: 
     throw new ToolError(
       `Invalid topic specified for option '--internal-topics': ${foreign.join(', ')}. Internal topics of this application: ${internal.join(', ') || 'none'}`,
     )
-  if (named.length > 0) return named
+  if (named.length > 0) return { internal: named, lookalikes: [] }
+  const { lookalikesAmong } = await import('@vivarium/backup/internal')
+  const lookalikes = await lookalikesAmong(cluster, application, { names: internal })
+  const own = internal.filter(name => !lookalikes.includes(name))
   // The topics of the application `shop-v2` also begin with `shop-`.
   for (const { groupId } of await new Admin(cluster).listGroups()) {
     const isOfGroup = (name: string) =>
       name.startsWith(`${groupId}-`) && name.includes('-', groupId.length + 1)
-    const ambiguous = groupId.startsWith(`${application}-`) ? internal.filter(isOfGroup) : []
+    const ambiguous = groupId.startsWith(`${application}-`) ? own.filter(isOfGroup) : []
     if (ambiguous.length > 0)
       throw new ToolError(
         `Nothing was reset, because ${ambiguous.join(', ')} may belong to the application ${groupId}. Fix: name the topics to delete with --internal-topics`,
       )
   }
-  return internal
+  return { internal: own, lookalikes }
+}
+
+/** Without a topic of descriptions, a second reset would take the application for one of Apache's, and go by names. */
+async function markAsOurs(cluster: Cluster, application: string): Promise<void> {
+  const { descriptionsTopicOf } = await import('@vivarium/streams/internal')
+  const configs = { 'cleanup.policy': 'compact' }
+  await new Admin(cluster).createTopics([{ name: descriptionsTopicOf(application), partitions: 1, configs }])
 }
 
 async function deleteInternalTopics(
