@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { derivedMinIsr } from '@vivarium/kafka-protocol/internal'
 import { type AlterAnswer, alterPartitions } from '../src/controller/alter-partition.ts'
 import { brokersChanged } from '../src/controller/broker-changes.ts'
 import { ControllerContext } from '../src/controller/controller-context.ts'
@@ -45,7 +46,7 @@ export class World {
         uncleanLeaderElection: options.uncleanLeaderElection ?? false,
         deleteTopicEnable: true,
         protocol: new ProtocolVersion(options.protocol ?? '3.9'),
-        minIsr: options.minIsr ?? 1,
+        defaultMinIsr: (_topic, factor, derives) => options.minIsr ?? (derives ? derivedMinIsr(factor) : 1),
         imbalancePercentage: 10,
         interBrokerListener: 'PLAINTEXT',
       },
@@ -66,11 +67,14 @@ export class World {
     })
   }
 
-  broker(id: number, { mayLackRecords = false }: { mayLackRecords?: boolean } = {}): void {
+  broker(id: number, { mayLackRecords = false, derivesMinIsr = false } = {}): void {
+    const features = derivesMinIsr
+      ? ',"features":{"vivarium.min.isr.version":{"min_version":1,"max_version":1}}'
+      : ''
     this.znodes.delete(paths.broker(id))
     this.put(
       paths.broker(id),
-      `{"version":5,"endpoints":["PLAINTEXT://host${id}:9092"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"may_lack_records":${mayLackRecords}}`,
+      `{"version":5,"endpoints":["PLAINTEXT://host${id}:9092"],"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"may_lack_records":${mayLackRecords}${features}}`,
     )
   }
 

@@ -229,3 +229,18 @@ test('a lineage leaves out deleted records and damaged segments', async () => {
     '20-29@2 is damaged',
   ])
 })
+
+test('a remote segment expires by the arrival of its records, however late it was uploaded or its timestamps are', () => {
+  const arrivedMs = nowMs - 3 * day
+  const uploadedLate = segment('0-9@1', {
+    id: 'adh9f8BMS4anaUnD8KWfWg',
+    maxTimestampMs: 1,
+    createdMs: nowMs,
+    arrivedMs,
+  })
+  const inMicroseconds = segment('10-19@1', { maxTimestampMs: nowMs * 1000, arrivedMs })
+  const remote = remoteLog(uploadedLate, inMicroseconds, segment('20-29@1', { arrivedMs: nowMs }))
+  const retention = { ...noLimits, retentionMs: 2 * day }
+  assert.equal(startAfterExpiry(localLog({ 1: 0 }, [30]), remote, retention, nowMs), 20)
+  assert.partialDeepStrictEqual(readEvent(writeSegment(uploadedLate)), { segment: { arrivedMs } })
+})

@@ -11,6 +11,8 @@ export interface RebalancerRequest {
   brokers?: number[]
   throttle?: number
   validateOnly?: boolean
+  /** Whether topics lose replicas if too few brokers remain. */
+  reducesReplicas?: boolean
 }
 
 /** Sends a request to the controller's rebalancer, which drains brokers and remembers that across restarts. */

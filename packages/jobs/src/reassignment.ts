@@ -1,5 +1,5 @@
 import { Admin, type Cluster, type TopicPartition } from '@vivarium/kafka-client'
-import { partitionName } from '@vivarium/kafka-protocol/internal'
+import { partitionMinIsr, partitionName } from '@vivarium/kafka-protocol/internal'
 import type { Move, OwnThrottle } from './own-throttle.ts'
 import { demandLeaders, type LedPartition, Refusal } from './refusal.ts'
 
@@ -65,7 +65,7 @@ export async function demandSafe(
   const topics = [...new Set(shrinking.map(({ topic }) => topic))]
   const configs = await new Admin(cluster).describeTopicConfigs(topics, ['min.insync.replicas'])
   for (const { topic, factor } of shrinking)
-    demandEnoughReplicas(topic, factor, minIsr ?? Number(configs.get(topic)?.[0]?.value))
+    demandEnoughReplicas(topic, factor, minIsr ?? partitionMinIsr(configs.get(topic)?.[0], factor))
 }
 
 export function demandEnoughReplicas(topic: string, factor: number, minIsr: number): void {

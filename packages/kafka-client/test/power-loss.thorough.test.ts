@@ -9,7 +9,7 @@ const topic = 'ledger'
 function syncsCoordinators({ brokers }: Scene): boolean[] {
   return brokers.map(({ broker }) =>
     ['__transaction_state', '__consumer_offsets'].every(
-      name => broker!.replicas.partition(name, 0)!.log.config.flushMessages === 1,
+      name => broker!.replicas.partition(name, 0)!.log.config.syncsEachWrite,
     ),
   )
 }
@@ -26,7 +26,7 @@ const cases = [
   { name: 'by default', settings: {}, configs: {} },
   {
     name: 'if only their topic syncs',
-    settings: { 'log.flush.interval.messages': 1_000_000 },
+    settings: { 'log.flush.interval.messages': 2 ** 31 },
     configs: { 'flush.messages': '1' },
   },
 ]
@@ -63,7 +63,9 @@ test(
     async scene => {
       await scene.topicWith(topic, 0)
       await commit(scene, 0)
-      await scene.brokers[0]!.broker!.configs.write('topics', '__consumer_offsets', { 'flush.messages': '9' })
+      await scene.brokers[0]!.broker!.configs.write('topics', '__consumer_offsets', {
+        'flush.messages': '2147483647',
+      })
       await scene.sleep(1_000)
       assert.deepEqual(syncsCoordinators(scene), [false, false, false])
     },

@@ -84,6 +84,8 @@ export const rebalance = api(
     /** Bytes/s that each broker may receive; 0 for the configured rate. */
     throttle: int64(),
     validateOnly: bool(),
+    /** Whether topics lose replicas if too few brokers remain. */
+    reducesReplicas: bool({ tag: 0, taggedSince: 0 }),
   },
   {
     throttleTimeMs: int32(),

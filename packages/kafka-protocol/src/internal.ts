@@ -22,6 +22,13 @@ export {
 export { lz4, MissingCodecError } from './compression/codecs.ts'
 export { reusedContext, type Transform } from './compression/reused-context.ts'
 export { zstdFrameEnd } from './compression/zstd.ts'
+export {
+  commandToGoOnWithout,
+  type DescribedMinIsr,
+  derivedMinIsr,
+  partitionMinIsr,
+  safeReplication,
+} from './default-replication.ts'
 export { EncodedItems } from './encoded-items.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'
 export {

@@ -7,7 +7,7 @@ import { batch, SimulatedDirectory, valuesFrom } from './simulated-directory.ts'
 test('with flush.messages=1 every acknowledged record survives a power loss, even while the log rolls', async () => {
   for (let seed = 0; seed < 30; seed++) {
     const directory = new SimulatedDirectory(seed)
-    const config = { flushMessages: 1 }
+    const config = { syncsEachWrite: true }
     const log = await directory.run((await directory.open(config)).create('t', 0))
     let acknowledged = 0
     for (let i = 0; i < 60; i++) {
@@ -66,7 +66,7 @@ test('logs that roll together complete their old segments one after another, so 
 
 test('after a failed sync, no more records count as durable, and the directory is not marked as clean', async () => {
   const directory = new SimulatedDirectory(3)
-  const opened = await directory.open({ flushMessages: 1 })
+  const opened = await directory.open({ syncsEachWrite: true })
   const log = await directory.run(opened.create('t', 0))
   log.appendAsLeader(batch(['a']), 0, 'client')
   await directory.run(log.written())
@@ -84,7 +84,7 @@ test('after a failed sync, no more records count as durable, and the directory i
 test('the next startup rewrites records whose sync failed, before they count as durable', async () => {
   for (let seed = 0; seed < 20; seed++) {
     const directory = new SimulatedDirectory(seed)
-    const config = { flushMessages: 1 }
+    const config = { syncsEachWrite: true }
     const log = await directory.run((await directory.open(config)).create('t', 0))
     const { faults } = directory.machine.disk
     log.appendAsLeader(batch(['a']), 0, 'client')
@@ -127,7 +127,7 @@ test('records whose sync failed are written again in topics without flush.messag
 test('with flush.messages=1 the records of a killed process are synced before the log is used', async () => {
   for (let seed = 0; seed < 20; seed++) {
     const directory = new SimulatedDirectory(seed)
-    const config = { flushMessages: 1 }
+    const config = { syncsEachWrite: true }
     const log = await directory.run((await directory.open(config)).create('t', 0))
     // The write reaches the kernel, but its sync never completes.
     directory.machine.disk.faults.latencyMs = [1, 1]
@@ -147,14 +147,14 @@ test('when flush.messages is lowered, records become durable without another wri
   const log = await directory.run((await directory.open()).create('t', 0))
   log.appendAsLeader(batch(['a']), 0, 'client')
   await directory.run(log.written())
-  log.config = { ...log.config, flushMessages: 1 }
+  log.config = { ...log.config, syncsEachWrite: true }
   await directory.run(log.written())
   assert.equal(log.writtenOffset, 1)
 })
 
 test('with flush.messages=1 a log that restarts at another offset is safe immediately', async () => {
   const directory = new SimulatedDirectory(1)
-  const log = await directory.run((await directory.open({ flushMessages: 1 })).create('t', 0))
+  const log = await directory.run((await directory.open({ syncsEachWrite: true })).create('t', 0))
   await directory.run(log.truncateFullyAndStartAt(26))
   assert.equal(log.writtenOffset, 26)
 })

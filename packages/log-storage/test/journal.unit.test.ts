@@ -7,7 +7,7 @@ import type { LogDirectory, PartitionLog, TopicLogConfig } from '../src/index.ts
 import { journalNames, sectorBytes } from '../src/journal/journal-format.ts'
 import { batch, SimulatedDirectory, valuesFrom } from './simulated-directory.ts'
 
-const synced = { flushMessages: 1, segmentBytes: 1_000_000, maxMessageBytes: 1_000_000 }
+const synced = { syncsEachWrite: true, segmentBytes: 1_000_000, maxMessageBytes: 1_000_000 }
 const segment = '/logs/t-0/00000000000000000000.log'
 const [firstFile] = journalNames.map(name => `/logs/${name}`) as [string, string]
 const uniqueName = '0'.repeat(32)
@@ -314,7 +314,7 @@ describe('the mark of the last run', () => {
     for (const seed of seeds) {
       const scene = await new Scene(seed).begin()
       scene.machine.disk.faults.latencyMs = [0.05, 20]
-      scene.log.config = { ...scene.log.config, flushMessages: 1_000 }
+      scene.log.config = { ...scene.log.config, syncsEachWrite: false }
       await scene.writeAll('second')
       scene.machine.losePower()
       const lastRun = await scene.lastRun()
@@ -325,7 +325,7 @@ describe('the mark of the last run', () => {
 
   test('remembers a log that has opted out, whatever its configuration is at the next start', async () => {
     const scene = new Scene(1)
-    scene.config = { flushMessages: 1_000 }
+    scene.config = { syncsEachWrite: false }
     await scene.begin()
     scene.machine.losePower()
     assert.equal(await scene.lastRun(), 'unsynced')

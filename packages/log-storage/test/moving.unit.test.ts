@@ -44,7 +44,7 @@ function openTwo(
         brokerId: 1,
         clusterId: 'c',
         settings: { ...settings, ...own },
-        configOf: () => ({ ...smallLog, flushMessages: 1, ...config }),
+        configOf: () => ({ ...smallLog, syncsEachWrite: true, ...config }),
         onOffline: directory => offline.push(directory),
       },
     ),

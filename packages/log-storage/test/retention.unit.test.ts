@@ -39,6 +39,7 @@ for (const [kind, timestampOf] of Object.entries({
   'current timestamps': (nowMs: number) => nowMs,
   'timestamps of last month': (nowMs: number) => nowMs - 30 * 24 * hour,
   'timestamps in seconds': (nowMs: number) => Math.floor(nowMs / 1000),
+  'timestamps in microseconds': (nowMs: number) => Math.floor(nowMs * 1000),
 }))
   test(`records with ${kind} stay for the retention from their arrival, and no longer`, async () => {
     const { directory, log, write, retain } = await logWith({ retentionMs: hour })
@@ -75,4 +76,15 @@ test('retention by size names its limit', async () => {
   const { write, retain } = await logWith({ retentionBytes: 1500 })
   await write(40, 1000)
   assert.match(retain()[0]!, /larger than retention\.bytes=1500$/)
+})
+
+test('a timestamp in microseconds does not keep its segment open, and one that is hours ahead still counts', async () => {
+  const { directory, log, write, retain } = await logWith({ retentionMs: hour, segmentMs: hour / 2 })
+  const nowMs = () => Math.floor(directory.doors.clock.wallMs())
+  await write(1, nowMs() * 1000)
+  await directory.world.pass(0.6 * hour)
+  await write(1, nowMs() + 5 * hour)
+  await directory.world.pass(2 * hour)
+  retain()
+  assert.equal(log.logStartOffset, 1)
 })

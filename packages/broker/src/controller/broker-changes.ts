@@ -11,7 +11,7 @@ import {
 import { children, type Deciding, read, visitAll } from './effects.ts'
 import { bringAllOnline } from './partition-states.ts'
 import { resumeReassignments } from './reassignment.ts'
-import { moveReplicas, noteLosses, type Replica } from './replica-states.ts'
+import { moveReplicas, noteLosses, noteLoweredMinIsr, type Replica } from './replica-states.ts'
 import { retryDeletions } from './topic-deletion.ts'
 
 /**
@@ -32,6 +32,8 @@ export function* brokersChanged(context: ControllerContext): Deciding<void> {
   context.note(
     `Newly added brokers: ${fresh.map(({ id }) => id).join(',')}, deleted brokers: ${gone.join(',')}, bounced brokers: ${bounced.map(({ id }) => id).join(',')}, all live brokers: ${[...registered.keys()].join(',')}`,
   )
+  const derivesMinIsr = registered.values().every(broker => broker.derivesMinIsr)
+  if (context.derivesMinIsr && !derivesMinIsr) yield* stopDerivingMinIsr(context)
   // The last member of an ISR is never removed, so the order of removal decides which replica stays. First
   // remove the restarted brokers that may have lost records, then the brokers that are down, and last the
   // restarted brokers that have all their records.
@@ -50,6 +52,15 @@ export function* brokersChanged(context: ControllerContext): Deciding<void> {
       started.map(({ id }) => id),
     )
   }
+  context.derivesMinIsr = derivesMinIsr
+}
+
+/** Leaders lower their minimum as soon as they hear of an older broker, so the eligible replicas must go first. */
+function* stopDerivingMinIsr(context: ControllerContext): Deciding<void> {
+  context.derivesMinIsr = false
+  const batch = new ControlBatch(context)
+  yield* noteLoweredMinIsr(context, batch, context.partitions())
+  yield* batch.flush()
 }
 
 /** Holds the elections that had to wait until the sessions of these fenced brokers expired. */

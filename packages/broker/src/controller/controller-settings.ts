@@ -1,4 +1,5 @@
 import type { Clock } from '@vivarium/platform'
+import { defaultMinIsr } from '../metadata/min-isr.ts'
 import { ProtocolVersion } from '../metadata/protocol-version.ts'
 import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
 import type { BrokerSettings } from '../settings.ts'
@@ -20,9 +21,8 @@ export function controllerSettingsOf(broker: SettingsSource): ControllerSettings
     get uncleanLeaderElection() {
       return values['unclean.leader.election.enable']
     },
-    get minIsr() {
-      return values['min.insync.replicas']
-    },
+    defaultMinIsr: (topic, factor, derivesMinIsr) =>
+      defaultMinIsr({ settings: broker.settings, features: { derivesMinIsr } }, topic, factor),
     deleteTopicEnable: values['delete.topic.enable'],
     protocol: ProtocolVersion.of(broker.settings),
     keeping: () => ({

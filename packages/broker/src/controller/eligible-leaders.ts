@@ -1,3 +1,4 @@
+import { minIsrKey } from '../metadata/min-isr.ts'
 import { paths, readConfig } from '../metadata/zookeeper-layout.ts'
 import type { ControlledPartition, ControllerContext, Leadership } from './controller-context.ts'
 import { type Deciding, read } from './effects.ts'
@@ -26,17 +27,27 @@ export function eligibleAfter(
   return [...complete].filter(id => replicas.includes(id) && !next.isr.includes(id))
 }
 
-/** min.insync.replicas of the topics of these partitions. */
+/** min.insync.replicas of these partitions. */
 export function* minIsrOf(
   context: ControllerContext,
   partitions: readonly ControlledPartition[],
-): Deciding<Map<string, number>> {
+): Deciding<Map<ControlledPartition, number>> {
   const topics = [...new Set(partitions.map(({ topic }) => topic))]
   const configs = yield* read(topics.map(topic => paths.config('topics', topic)))
+  const own = new Map(
+    topics.map((topic, at) => [
+      topic,
+      readConfig(paths.config('topics', topic), configs[at]?.data ?? null)[minIsrKey],
+    ]),
+  )
+  const { settings, derivesMinIsr } = context
   return new Map(
-    topics.map((topic, at) => {
-      const own = readConfig(paths.config('topics', topic), configs[at]?.data ?? null)
-      return [topic, Number(own['min.insync.replicas'] ?? context.settings.minIsr)]
+    partitions.map(partition => {
+      const { topic, origin } = partition
+      return [
+        partition,
+        Number(own.get(topic) ?? settings.defaultMinIsr(topic, origin.length, derivesMinIsr)),
+      ]
     }),
   )
 }

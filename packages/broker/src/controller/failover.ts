@@ -42,6 +42,7 @@ export function* takeOver(context: ControllerContext): Deciding<void> {
   const metadata = new ControlBatch(context)
   metadata.addMetadata([])
   yield* metadata.flush()
+  context.derivesMinIsr = context.brokers.values().every(broker => broker.derivesMinIsr)
   // Mark topics that are being deleted first, so that no leaders are elected for them.
   const marked = yield* children(paths.deleteTopics)
   if (context.settings.deleteTopicEnable) yield* markForDeletion(context, marked)

@@ -272,8 +272,8 @@ function* withEligibleLeaders(
   return changes.map(change => {
     if (!isAffected(change)) return change
     const { partition, next } = change
-    const { leadership, replicas, topic } = partition
-    const options = { minIsr: minIsr.get(topic)!, replicas }
+    const { leadership, replicas } = partition
+    const options = { minIsr: minIsr.get(partition)!, replicas }
     return { partition, next: { ...next, eligibleLeaders: eligibleAfter(leadership!, next, options) } }
   })
 }

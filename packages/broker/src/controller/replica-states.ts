@@ -174,7 +174,7 @@ export function* noteLoweredMinIsr(
   const minIsr = yield* minIsrOf(context, affected)
   const amendments = affected.map(partition => ({
     partition,
-    amended: (present: Leadership) => afterMinIsrChange(present, minIsr.get(partition.topic)!),
+    amended: (present: Leadership) => afterMinIsrChange(present, minIsr.get(partition)!),
   }))
   yield* amend(context, batch, amendments)
 }

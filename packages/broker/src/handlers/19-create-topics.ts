@@ -2,6 +2,7 @@ import { type CreateTopicsRequest, createTopics, errorCode } from '@vivarium/kaf
 import type { Broker } from '../broker.ts'
 import { storedChangeKnown, withNewBrokers } from '../controller/known-changes.ts'
 import { maxNewPartitions, tooManyNewPartitions } from '../metadata/limits.ts'
+import { defaultMinIsr } from '../metadata/min-isr.ts'
 import { topicKeys, topicSetting } from '../metadata/topic-configs.ts'
 import {
   partitionCountOf,
@@ -93,6 +94,7 @@ async function create(
 
 function created(broker: Broker, name: string, plan: TopicPlan, apiVersion: number, isStored: boolean) {
   const own = new Map(Object.entries(plan.config))
+  const minIsr = defaultMinIsr(broker, name, plan.assignment[0]!.length)
   return {
     name,
     errorCode: errorCode.NONE,
@@ -103,7 +105,7 @@ function created(broker: Broker, name: string, plan: TopicPlan, apiVersion: numb
           numPartitions: plan.assignment.length,
           replicationFactor: plan.assignment[0]!.length,
           configs: Object.keys(topicKeys).map(key => {
-            const { value, source } = topicSetting(broker.settings, own, key)
+            const { value, source } = topicSetting(broker.settings, own, key, minIsr)
             return { name: key, value, readOnly: false, configSource: source, isSensitive: false }
           }),
         }

@@ -1,6 +1,7 @@
 import { describeConfigs, errorCode } from '@vivarium/kafka-protocol'
 import { type ConfigKey, config } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
+import { defaultMinIsr } from '../metadata/min-isr.ts'
 import { topicKeys, topicSetting } from '../metadata/topic-configs.ts'
 import type { Refusal } from '../metadata/topic-creation.ts'
 import { topicNameProblem } from '../metadata/topic-names.ts'
@@ -130,12 +131,29 @@ function topicEntries(broker: Broker, topic: string): Entry[] | Refusal {
     return { code: errorCode.UNKNOWN_TOPIC_OR_PARTITION, message: `Topic '${topic}' does not exist.` }
   }
   const own = broker.configs.topicTexts(topic)
+  const minIsr = defaultMinIsr(broker, topic, factorOf(broker, topic))
   return Object.entries(topicKeys).map(([name, { key }]) => ({
     name,
     key,
     isReadOnly: false,
-    ...topicSetting(broker.settings, own, name),
+    ...topicSetting(broker.settings, own, name, minIsr),
   }))
+}
+
+/**
+ * The replicas of the topic's widest partition, or of its narrowest one while replicas are being added. The metadata
+ * does not tell which those are, but a replica on this broker knows.
+ */
+function factorOf({ metadata, replicas: local }: Broker, topic: string): number {
+  let [widest, narrowest, isGrowing] = [0, Number.POSITIVE_INFINITY, false]
+  for (const [index, { replicas }] of metadata.topic(topic)!.partitions) {
+    const adding = local.partition(topic, index)?.state.adding ?? []
+    const factor = replicas.filter(id => !adding.includes(id)).length
+    widest = Math.max(widest, factor)
+    narrowest = Math.min(narrowest, factor)
+    isGrowing ||= adding.length > 0
+  }
+  return isGrowing ? narrowest : widest
 }
 
 function groupEntries(broker: Broker, groupId: string): Entry[] | Refusal {

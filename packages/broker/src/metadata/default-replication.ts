@@ -1,8 +1,5 @@
 import type { MetadataCache } from './metadata-cache.ts'
 
-/** Three replicas, two of which must have each record, survive the loss of one machine and go on writing. */
-export const safeReplication = { factor: 3, minIsr: 2 } as const
-
 const cached = new WeakMap<MetadataCache, { updates: number; ids: readonly number[] }>()
 
 /** The brokers that hold replicas and are down. The result is cached, because one request can create many topics. */
@@ -19,13 +16,17 @@ export function absentBrokers(metadata: MetadataCache): readonly number[] {
 }
 
 /**
- * Gives partitions with too few replicas further ones on brokers that are down. Otherwise a topic that is
+ * Fills each partition up to `factor` replicas with brokers that are down. Otherwise a topic that is
  * created during a restart would keep fewer replicas than the cluster has room for. The replicas catch up when
  * their brokers return.
  */
-export function withAbsentBrokers(assignment: readonly number[][], absent: readonly number[]): number[][] {
+export function withAbsentBrokers(
+  assignment: readonly number[][],
+  absent: readonly number[],
+  factor: number,
+): number[][] {
   return assignment.map((replicas, partition) => {
-    const count = Math.min(absent.length, safeReplication.factor - replicas.length)
+    const count = Math.min(absent.length, factor - replicas.length)
     return [...replicas, ...Array.from({ length: count }, (_, i) => absent[(partition + i) % absent.length]!)]
   })
 }

@@ -81,9 +81,10 @@ export function chosenFactorKey(settings: BrokerSettings, topic: string): Number
   return keys.find(key => isSet(settings, key)) ?? null
 }
 
-/** Whether an operator has set the minimum of in-sync replicas that applies to a new topic. */
-export function hasChosenMinIsr(settings: BrokerSettings, topic: string): boolean {
-  return isSet(settings, brokersTopics.get(topic)?.minIsrKey ?? 'min.insync.replicas')
+/** The minimum of in-sync replicas that an operator has set on the brokers for this topic; null if there is none. */
+export function chosenMinIsr(settings: BrokerSettings, topic: string): number | null {
+  const key = brokersTopics.get(topic)?.minIsrKey ?? 'min.insync.replicas'
+  return isSet(settings, key) ? settings.values[key] : null
 }
 
 /** Whether a topic is one of the brokers' own, and gains and loses replicas with the size of the cluster. */
@@ -98,7 +99,7 @@ export function shapeOf(settings: BrokerSettings, topic: string) {
   const { values } = settings
   const { partitionsKey, minIsrKey } = internal
   const configs = internal.configs(values)
-  if (minIsrKey !== undefined && (hasChosenMinIsr(settings, topic) || !followsClusterSize(settings, topic)))
+  if (minIsrKey !== undefined && isSet(settings, minIsrKey))
     configs['min.insync.replicas'] = values[minIsrKey]!
   return {
     numPartitions: values[partitionsKey]!,

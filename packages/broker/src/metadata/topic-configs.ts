@@ -15,6 +15,7 @@ import {
   versionProblem,
 } from '../settings/value-checks.ts'
 import type { BrokerSettings } from '../settings.ts'
+import { minIsrKey } from './min-isr.ts'
 
 /**
  * A broker setting that supplies the value for topics without an override. Multiplying by `scale` converts
@@ -64,8 +65,8 @@ export const topicKeys: Readonly<Record<string, TopicKey>> = {
   'delete.retention.ms': topicKey(long(86400000, 'How long compaction keeps tombstones, so that consumers can see deletions.', { min: 0 }), 'log.cleaner.delete.retention.ms'),
   'errors.deadletterqueue.group.enable': topicKey(boolean(false, 'Whether share groups may use this topic as their dead letter queue (KIP-1191).')),
   'file.delete.delay.ms': topicKey(long(60000, 'How long the files of a deleted segment stay on disk.', { min: 0 }), 'log.segment.delete.delay.ms'),
-  'flush.messages': topicKey(long(1, 'Number of records after which a partition is synced to disk. With 1, each record is synced before it is acknowledged.', { min: 1 }), 'log.flush.interval.messages'),
-  'flush.ms': topicKey(long(longest, 'Time after which a partition is flushed to disk.', { min: 0 }), 'log.flush.interval.ms', 'log.flush.scheduler.interval.ms'),
+  'flush.messages': topicKey(long(1, 'Upper limit for the records between two syncs. Below 2147483647, each write is synced before it is acknowledged; from there on, a power loss can lose acknowledged records.', { min: 1 }), 'log.flush.interval.messages'),
+  'flush.ms': topicKey(long(longest, 'Time after which a partition that does not sync each write is synced.', { min: 0 }), 'log.flush.interval.ms', 'log.flush.scheduler.interval.ms'),
   'follower.replication.throttled.replicas': topicKey(checked(list([], 'Replicas whose replication is throttled: `partition:broker,…` or `*`.'), throttledReplicasProblem)),
   'index.interval.bytes': topicKey(int(4096, 'Bytes of records between two entries of the offset index.', { min: 0 }), 'log.index.interval.bytes'),
   'leader.replication.throttled.replicas': topicKey(checked(list([], 'Replicas whose replication is throttled: `partition:broker,…` or `*`.'), throttledReplicasProblem)),
@@ -115,16 +116,24 @@ export function topicConfigProblem(config: Readonly<Record<string, string>>): st
   return null
 }
 
-/** The value of a topic's key, in the unit of that key, and where it comes from. */
+/**
+ * The value of a topic's key, in the unit of that key, and where it comes from. `defaultMinIsr` is the minimum of
+ * in-sync replicas that the topic would have without one of its own.
+ */
 export function topicSetting(
   settings: BrokerSettings,
   own: ReadonlyMap<string, string>,
   name: string,
+  defaultMinIsr = settings.values[minIsrKey],
 ): ConfigInForce {
   const { key, synonyms: ofBroker } = topicKeys[name]!
   const synonyms: ConfigSynonym[] = []
   const text = own.get(name)
   if (text !== undefined) synonyms.push({ name, value: text, source: configSource.topic })
+  if (name === minIsrKey && defaultMinIsr !== settings.values[minIsrKey]) {
+    synonyms.push({ name, value: String(defaultMinIsr), source: configSource.default })
+    return { value: synonyms[0]!.value, source: synonyms[0]!.source, synonyms }
+  }
   // Only the default of the last synonym applies.
   for (const synonym of ofBroker) synonyms.push(...brokerSynonyms(settings, synonym.key).slice(0, -1))
   const last = ofBroker.at(-1)?.key

@@ -341,7 +341,7 @@ export class ReplicaFetcher {
           this.#cut(followed, () => log.expiredTombstones.raiseTo(highWatermark))
           return false
         }
-        log.appendAsFollower(plausibleBatches(partition, records))
+        log.appendAsFollower(plausibleBatches(partition, records), fetched)
         this.#options.throttle.record(partition, records.length)
         partition.traffic.replicationBytesIn += records.length
         if (partition.state.adding.includes(this.#options.broker.id))

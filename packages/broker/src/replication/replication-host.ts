@@ -24,6 +24,7 @@ export interface ReplicationHost {
   readonly metadata: MetadataCache
   readonly features: {
     readonly hasDiskRecovery: boolean
+    readonly derivesMinIsr: boolean
     isOutdated(broker: number, epoch: number): boolean
     surveysReplicas(controllerId: number): Promise<boolean>
     comparesReplicas(controllerId: number): Promise<boolean>

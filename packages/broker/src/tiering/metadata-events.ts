@@ -1,8 +1,8 @@
 import {
   decodeTyped,
   encodeTyped,
+  extendedRemoteLogSegmentMetadata,
   extendedRemoteLogSegmentUpdate,
-  remoteLogSegmentMetadata,
 } from '@vivarium/kafka-protocol'
 import type { RemoteSegment } from '@vivarium/log-storage'
 import { type SegmentState, segmentStates } from './remote-log.ts'
@@ -12,7 +12,7 @@ export type MetadataEvent =
   | { kind: 'segment'; segment: RemoteSegment; state: SegmentState }
   | { kind: 'state'; id: string; topicId: string; partition: number; state: SegmentState; isOrphaned?: true }
 
-const schemas = [remoteLogSegmentMetadata, extendedRemoteLogSegmentUpdate] as const
+const schemas = [extendedRemoteLogSegmentMetadata, extendedRemoteLogSegmentUpdate] as const
 
 function idOf({ id, topic, topicId, partition }: RemoteSegment) {
   return { topicIdPartition: { name: topic, id: topicId, partition }, id }
@@ -20,7 +20,7 @@ function idOf({ id, topic, topicId, partition }: RemoteSegment) {
 
 /** Encodes the first event of a segment, which comes before any of its objects. */
 export function writeSegment(segment: RemoteSegment): Buffer {
-  return encodeTyped(remoteLogSegmentMetadata, 0, {
+  return encodeTyped(extendedRemoteLogSegmentMetadata, 0, {
     remoteLogSegmentId: idOf(segment),
     startOffset: segment.startOffset,
     endOffset: segment.endOffset,
@@ -33,6 +33,7 @@ export function writeSegment(segment: RemoteSegment): Buffer {
     })),
     segmentSizeInBytes: segment.sizeBytes,
     remoteLogSegmentState: segmentStates.indexOf('copying'),
+    arrivedMs: segment.arrivedMs ?? -1,
   })
 }
 
@@ -77,6 +78,7 @@ export function readEvent(bytes: Buffer): MetadataEvent | null {
       .sort((a, b) => a.epoch - b.epoch),
     brokerId: value.brokerId,
     createdMs: value.eventTimestampMs,
+    ...(value.arrivedMs >= 0 && { arrivedMs: value.arrivedMs }),
   }
   return { kind: 'segment', segment, state }
 }

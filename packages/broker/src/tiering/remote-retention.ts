@@ -1,4 +1,9 @@
-import type { LeaderEpochs, RemoteSegment, SegmentInfo } from '@vivarium/log-storage'
+import {
+  type LeaderEpochs,
+  type RemoteSegment,
+  retainedSinceMs,
+  type SegmentInfo,
+} from '@vivarium/log-storage'
 import { isPartOf, type ListedSegment, type RemoteLog } from './remote-log.ts'
 
 /** The parts of a leader's log that determine what happens to its remote segments. */
@@ -111,12 +116,11 @@ function bytesFrom({ startOffset, endOffset, sizeBytes }: RemoteSegment, offset:
 }
 
 function isOld(
-  { maxTimestampMs, createdMs }: RemoteSegment,
+  { maxTimestampMs: timestampMs, createdMs, arrivedMs = createdMs }: RemoteSegment,
   { retentionMs }: TotalRetention,
   nowMs: number,
 ): boolean {
-  // The timestamps may be older than the records' arrival, but the upload is not.
-  return retentionMs >= 0 && nowMs - Math.max(maxTimestampMs, createdMs) > retentionMs
+  return retentionMs >= 0 && nowMs - retainedSinceMs({ timestampMs, arrivedMs }, nowMs) > retentionMs
 }
 
 /**

@@ -38,7 +38,7 @@ export interface RestoreTarget extends RemotePartition {
  */
 export function planRestore(lineage: Lineage, target: RestoreTarget): RestorePlan {
   const { topic, topicId, partition, leaderEpoch, brokerId, nowMs: createdMs, newId } = target
-  const own = { topic, topicId, partition, brokerId, createdMs }
+  const own = { topic, topicId, partition, brokerId, createdMs, arrivedMs: createdMs }
   const isInPlace = lineage.runs[0]!.segments[0]!.topicId === topicId
   const history = isInPlace ? lineage.epochs : [{ epoch: leaderEpoch, startOffset: lineage.startOffset }]
   const added: NewSegment[] = []

@@ -182,3 +182,18 @@ test('a controller continues with the state of a new partition that it had store
   assert.doesNotMatch(world.notes.join(), /Could not elect/)
   assert.ok(world.drain().some(text => text.startsWith('LeaderAndIsr→2 new-0 leader=2')))
 })
+
+test('a replica is eligible under the derived minimum only while all brokers apply that', () => {
+  const world = new World()
+  for (const id of [1, 2, 3]) world.broker(id, { derivesMinIsr: true })
+  world.topic('orders', { 0: [1, 2, 3], 1: [1, 2] })
+  const context = world.context()
+  world.run(takeOver(context))
+  const eligible = () => [0, 1].map(index => world.state('orders', index)!.eligibleLeaders)
+  kill(world, context, 3)
+  kill(world, context, 2)
+  assert.deepEqual(eligible(), [[2], []])
+  world.broker(4)
+  world.run(brokersChanged(context))
+  assert.deepEqual(eligible(), [[], []])
+})

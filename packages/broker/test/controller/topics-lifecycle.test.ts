@@ -55,7 +55,7 @@ const apacheTree = `/admin v0 null
 /admin/delete_topics v0 null
 /brokers v0 null
 /brokers/ids v0 null
-/brokers/ids/0 EPHEMERAL v1 {"features":{"group.version":{"min_version":1,"max_version":1},"share.version":{"min_version":1,"max_version":1},"transaction.version":{"min_version":1,"max_version":2},"vivarium.disk.recovery.version":{"min_version":1,"max_version":3},"vivarium.fast.failover.version":{"min_version":1,"max_version":2},"vivarium.mirror.version":{"min_version":1,"max_version":1},"vivarium.rebalance.version":{"min_version":1,"max_version":2},"vivarium.retention.version":{"min_version":1,"max_version":1}},"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"endpoints":["PLAINTEXT://127.0.0.1:…"],"jmx_port":-1,"port":…,"host":"127.0.0.1","version":5,"timestamp":"…"}
+/brokers/ids/0 EPHEMERAL v1 {"features":{"group.version":{"min_version":1,"max_version":1},"share.version":{"min_version":1,"max_version":1},"transaction.version":{"min_version":1,"max_version":2},"vivarium.disk.recovery.version":{"min_version":1,"max_version":3},"vivarium.fast.failover.version":{"min_version":1,"max_version":2},"vivarium.min.isr.version":{"min_version":1,"max_version":1},"vivarium.mirror.version":{"min_version":1,"max_version":1},"vivarium.rebalance.version":{"min_version":1,"max_version":2},"vivarium.retention.version":{"min_version":1,"max_version":1}},"listener_security_protocol_map":{"PLAINTEXT":"PLAINTEXT"},"endpoints":["PLAINTEXT://127.0.0.1:…"],"jmx_port":-1,"port":…,"host":"127.0.0.1","version":5,"timestamp":"…"}
 /brokers/seqid v0 null
 /brokers/topics v0 null
 /brokers/topics/orders v0 {"partitions":{"0":[0],"1":[0]},"topic_id":"…","adding_replicas":{},"removing_replicas":{},"version":3}

@@ -71,7 +71,7 @@ test('with the built-in settings, no response leaves before its record is synced
   )
   await new Admin(cluster).createTopics([
     { name: 'synced' },
-    { name: 'lazy', configs: { 'flush.messages': '1000' } },
+    { name: 'lazy', configs: { 'flush.messages': '2147483647' } },
   ])
 
   const traceFile = join(servers.folder, 'trace')

@@ -2,10 +2,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Producer } from '@vivarium/kafka-client'
+import { alterConfigs } from '@vivarium/kafka-protocol'
 import { rebalance } from '@vivarium/kafka-protocol/internal'
 import { World } from '@vivarium/simulator'
 import { Scene } from '../../../test-support/src/simulation/client-scene.ts'
 import { clusterOf, SimulatedBroker, start } from '../../../test-support/src/simulation/cluster.ts'
+import { planTopic } from '../../src/metadata/topic-creation.ts'
 
 const offsets = '__consumer_offsets'
 
@@ -50,12 +52,33 @@ async function commit(scene: Scene, offset: number): Promise<void> {
   await scene.admin.alterConsumerGroupOffsets('g', [{ topic: 't', partition: 0, offset }])
 }
 
-async function drain(scene: Scene, id: number): Promise<void> {
+async function drain(scene: Scene, ids: number | number[], { reducesReplicas = false } = {}): Promise<void> {
   const ask = (request: object) =>
     scene.cluster.controller(rebalance, request, ({ errorCode }) => [errorCode])
-  assert.equal((await ask({ action: 'start', brokers: [id] })).problem, '')
+  assert.equal((await ask({ action: 'start', brokers: [ids].flat(), reducesReplicas })).problem, '')
   await scene.waitFor(async () => (await ask({})).state !== 'running', 120_000)
   await scene.sleep(10_000)
+}
+
+async function ownSettings({ admin }: Scene, name: string): Promise<string[]> {
+  const entries = await admin.describeConfigs({ type: 'topic', name })
+  return entries.filter(({ isOwn }) => isOwn).map(({ name, value }) => `${name}=${value}`)
+}
+
+async function acceptsWrites(scene: Scene, topic: string): Promise<boolean> {
+  await using cluster = scene.connect({ retryForMs: 5_000 })
+  const [outcome] = await Promise.allSettled([new Producer(cluster).send({ topic, value: 'x' })])
+  return outcome.status === 'fulfilled'
+}
+
+async function stop(scene: Scene, ...ids: number[]): Promise<void> {
+  for (const id of ids) scene.brokers[id - 1]!.kill()
+  await scene.sleep(25_000)
+}
+
+async function reassign(scene: Scene, topic: string, replicas: number[]): Promise<void> {
+  await scene.admin.alterPartitionReassignments([{ topic, partition: 0, replicas }])
+  await scene.sleep(5_000)
 }
 
 for (const [brokers, minIsr] of [
@@ -247,4 +270,135 @@ test(
     await scene.sleep(20_000)
     assert.deepEqual(await copiesOf(scene, offsets), { replicas: 3, inSync: 3, minIsr: 2 })
   }),
+)
+
+test(
+  'the minimum is not stored, so a tool that replaces all settings of a topic cannot remove it',
+  withBrokers(3, async scene => {
+    await scene.admin.createTopics([
+      { name: 't', replicationFactor: 3, configs: { 'retention.ms': '86400000' } },
+    ])
+    await commit(scene, 0)
+    assert.deepEqual(await ownSettings(scene, 't'), ['retention.ms=86400000'])
+    assert.doesNotMatch(`${await ownSettings(scene, offsets)}`, /insync/)
+    const resources = [
+      { resourceType: 2, resourceName: 't', configs: [{ name: 'retention.ms', value: '86400000' }] },
+    ]
+    await scene.cluster.controller(alterConfigs, { resources }, () => [])
+    await stop(scene, 3)
+    assert.equal(await acceptsWrites(scene, 't'), true)
+    await stop(scene, 2)
+    assert.equal(await acceptsWrites(scene, 't'), false)
+  }),
+)
+
+test(
+  'a topic that is reassigned to two replicas accepts writes while one of them restarts',
+  withBrokers(3, async scene => {
+    await scene.topicWith('t', 1)
+    await reassign(scene, 't', [1, 2])
+    await stop(scene, 2)
+    assert.deepEqual(await copiesOf(scene, 't'), { replicas: 2, inSync: 1, minIsr: 1 })
+    assert.equal(await acceptsWrites(scene, 't'), true)
+  }),
+)
+
+test(
+  'writes do not wait for copies that are still being made, and need them once they are complete',
+  withBrokers(3, async scene => {
+    const throttled = { 'follower.replication.throttled.replicas': '*' }
+    await scene.admin.createTopics([{ name: 't', replicas: [[1]], configs: throttled }])
+    const producer = new Producer(scene.cluster)
+    for (let i = 0; i < 8; i++)
+      await producer.send({ topic: 't', value: scene.cluster.random.bytes(600_000) })
+    const throttle = async (rate: string | null) => {
+      for (const name of ['2', '3'])
+        await scene.admin.alterConfigs(
+          { type: 'broker', name },
+          { 'follower.replication.throttled.rate': rate },
+        )
+    }
+    await throttle('1000')
+    await reassign(scene, 't', [1, 2, 3])
+    assert.deepEqual(await copiesOf(scene, 't'), { replicas: 3, inSync: 1, minIsr: 1 })
+    assert.equal(await acceptsWrites(scene, 't'), true)
+    await throttle(null)
+    await scene.waitFor(async () => (await copiesOf(scene, 't')).minIsr === 2)
+    await stop(scene, 2, 3)
+    assert.equal(await acceptsWrites(scene, 't'), false)
+  }),
+)
+
+test(
+  'beside a broker that derives no minimum, none is derived, and a new topic gets a stored one',
+  withBrokers(3, async scene => {
+    await scene.topicWith('earlier', 1)
+    const other = new SimulatedBroker(4, scene.world, {
+      ...scene.brokers[0]!.settings,
+      'min.insync.replicas': 1,
+    })
+    other.boot()
+    await scene.waitFor(() => scene.brokers.every(({ broker }) => broker!.metadata.isAlive(4)))
+    const [first] = scene.brokers
+    assert.equal(first!.broker!.replicas.partition('earlier', 0)!.effectiveMinIsr, 1)
+    const wanted = { name: 'later', numPartitions: 1, replicationFactor: 3, assignments: [], configs: [] }
+    assert.partialDeepStrictEqual(await planTopic(first!.broker!, wanted), {
+      config: { 'min.insync.replicas': '2' },
+    })
+    await other.shutDown()
+    await scene.sleep(1_000)
+    assert.equal(first!.broker!.replicas.partition('earlier', 0)!.effectiveMinIsr, 2)
+  }),
+)
+
+test(
+  'a drain removes the minimum that an older release has stored for the offsets',
+  withBrokers(3, async scene => {
+    await scene.admin.createTopics([{ name: 't', replicationFactor: 1 }])
+    await commit(scene, 0)
+    await scene.admin.alterConfigs({ type: 'topic', name: offsets }, { 'min.insync.replicas': '2' })
+    await drain(scene, 3)
+    assert.deepEqual(await copiesOf(scene, offsets), { replicas: 2, inSync: 2, minIsr: 1 })
+  }),
+)
+
+test(
+  'after two added brokers have gone for good, new topics work, and the command in the log ends the outage of the rest',
+  withBrokers(1, async scene => {
+    await scene.topicWith('t', 5)
+    await commit(scene, 1)
+    for (const broker of scene.brokers.slice(1)) broker.boot()
+    await scene.waitFor(async () => (await copiesOf(scene, offsets)).minIsr === 2)
+    await scene.topicWith('replicated', 1)
+    await stop(scene, 2, 3)
+    await scene.topicWith('later', 1)
+    assert.deepEqual(await copiesOf(scene, 'later'), { replicas: 2, inSync: 1, minIsr: 1 })
+    assert.deepEqual(await copiesOf(scene, offsets), { replicas: 3, inSync: 1, minIsr: 2 })
+    assert.match(scene.brokers[0]!.log, /warn .* run vivarium drain 2 3 --reduce-replicas\n/)
+    await assert.rejects(drain(scene, [2, 3]), /--reduce-replicas/)
+
+    await drain(scene, [2, 3], { reducesReplicas: true })
+    await commit(scene, 2)
+    assert.equal(await acceptsWrites(scene, 'replicated'), true)
+    assert.deepEqual(await scene.committed('g'), [2])
+  }),
+)
+
+test(
+  'with default.replication.factor=3, a topic is created during a restart, but never with fewer replicas',
+  withBrokers(
+    2,
+    async scene => {
+      await assert.rejects(scene.topicWith('early', 1), /larger than available brokers/)
+      scene.brokers[2]!.boot()
+      await scene.sleep(10_000)
+      await scene.topicWith('earlier', 1)
+      await stop(scene, 3)
+      await scene.topicWith('t', 1)
+      assert.deepEqual(await copiesOf(scene, 't'), { replicas: 3, inSync: 2, minIsr: 2 })
+      await stop(scene, 2)
+      await assert.rejects(scene.topicWith('late', 1), /larger than available brokers/)
+    },
+    { 'default.replication.factor': 3 },
+  ),
 )

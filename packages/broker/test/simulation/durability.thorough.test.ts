@@ -96,7 +96,7 @@ test(
     async scene => {
       const producer = await warmProducer(scene, 1)
       const owner = { type: 'topic', name: topic } as const
-      await scene.admin.alterConfigs(owner, { 'flush.messages': '1000' })
+      await scene.admin.alterConfigs(owner, { 'flush.messages': '2147483647' })
       await producer.send(recordsFor(1, 'x'))
       const [victim] = scene.brokers
       victim!.losePower()
@@ -186,5 +186,20 @@ test(
         assert.doesNotMatch(log.slice(logged[i]), /WARN|ERROR|Shrinking|fenced|suspect/)
     },
     { brokers: 3, settings: builtIn },
+  ),
+)
+
+test(
+  'a limit for the records between two syncs does not turn syncs off',
+  simulated(
+    async scene => {
+      const producer = await warmProducer(scene, 1)
+      const before = (await scene.read(topic)).length
+      for (let send = 0; send < 50; send++) await producer.send(recordsFor(1, 'x'))
+      await losePowerEverywhere(scene)
+      assert.equal((await scene.read(topic)).length, before + 50)
+      assert.equal(scene.brokers.some(claimsLosses), false)
+    },
+    { settings: { ...builtIn, 'log.flush.interval.messages': 10_000, 'log.flush.interval.ms': 1_000 } },
   ),
 )

@@ -42,7 +42,7 @@ async function distantCluster(partitionCount: number, configs: Record<string, st
   return { ...site, records, roundTripsOf }
 }
 
-for (const configs of [{}, { 'flush.messages': '1000000' }])
+for (const configs of [{}, { 'flush.messages': '2147483647' }])
   for (const partitionCount of [1, 30])
     test(`a write to ${partitionCount} partitions takes two round trips, with the configs ${JSON.stringify(configs)}`, async () => {
       const { connect, records, roundTripsOf } = await distantCluster(partitionCount, configs)

@@ -45,7 +45,7 @@ async function clusterWith(brokers: number, replicas: number[], settings: Record
 for (const isLost of [false, true])
   test(`the ISR recovers after a power loss if ZooKeeper's response to the controller is ${isLost ? 'lost' : 'delivered'}`, async () => {
     // Only a broker that does not sync reports a loss of records.
-    const site = await clusterWith(4, [1, 2, 3], { 'log.flush.interval.messages': 1_000 })
+    const site = await clusterWith(4, [1, 2, 3], { 'log.flush.interval.messages': 2 ** 31 })
     const [killed, unpowered] = [1, 2, 3].filter(id => id !== site.controller().id).slice(-2) as [
       number,
       number,

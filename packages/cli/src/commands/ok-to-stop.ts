@@ -1,4 +1,5 @@
 import { Admin, type Cluster } from '@vivarium/kafka-client'
+import { partitionMinIsr } from '@vivarium/kafka-protocol/internal'
 import { formatAddress } from '@vivarium/platform'
 import { nullOnFailure, splitList } from '@vivarium/platform/internal/base'
 import { clusterOptions, withCluster, zooKeeperOptions } from '../kafka-tools/client-properties.ts'
@@ -89,8 +90,8 @@ async function partitionRisks(cluster: Cluster, ids: readonly number[]): Promise
   const attempts = await Promise.all(others.map(id => cluster.connection(id).catch(nullOnFailure)))
   const staying = others.filter((_, at) => attempts[at] !== null)
   return topics.flatMap(({ name, partitions }) => {
-    const minIsr = Number(configs.get(name)?.[0]?.value ?? 1)
     return partitions.flatMap(({ isr, replicas }, index) => {
+      const minIsr = partitionMinIsr(configs.get(name)?.[0], replicas.length)
       const left = isr.filter(id => staying.includes(id)).length
       if (left >= minIsr || !isr.some(id => ids.includes(id))) return []
       const effect = left === 0 ? 'go offline' : `fall below min.insync.replicas=${minIsr}`

@@ -45,10 +45,17 @@ const drainSpec = {
   about: 'Reassign all replicas away from the given brokers, and place no new replicas on them.',
   words: '<broker> …',
   runsBare: false,
-  options: { ...spec.options, undo: { about: 'Let these brokers get replicas again.' } },
+  options: {
+    ...spec.options,
+    'reduce-replicas': {
+      about: 'If too few brokers remain, lower the replication factor of topics to their number.',
+    },
+    undo: { about: 'Let these brokers get replicas again.' },
+  },
   examples: [
     'vivarium drain broker-3 --dry-run',
     'vivarium drain broker-3 --throttle 50MB',
+    'vivarium drain broker-2 broker-3 --reduce-replicas',
     'vivarium drain broker-3 --undo',
   ],
 } as const
@@ -79,6 +86,7 @@ function requestOf(options: Given<typeof drainSpec>) {
     brokers: options.words.flatMap(word => word.split(',')).map(brokerIdOf),
     throttle: options.integer('throttle', { min: 1_000, max: 10 ** 12 }) ?? 0,
     validateOnly: mode === 'dry-run',
+    reducesReplicas: options.has('reduce-replicas'),
     waits: mode === undefined && !options.has('no-wait'),
   }
 }
@@ -155,5 +163,7 @@ function printPlan({ moves, brokers }: Status, out: Output): void {
     moves.length === 0
       ? 'Nothing to reassign.'
       : `${moves.length} partitions to reassign, ${out.size(bytes)} to copy.`
-  out.event({ brokers, moves, bytes }, `${table}${summary}\n`)
+  const reduced = new Set(moves.filter(({ from, to }) => to.length < from.length).map(({ topic }) => topic))
+  const notice = reduced.size === 0 ? '' : `Topics that lose replicas: ${[...reduced].sort().join(', ')}\n`
+  out.event({ brokers, moves, bytes }, `${table}${summary}\n${notice}`)
 }

@@ -83,7 +83,7 @@ export interface DescribeOptions {
   filters: readonly PartitionFilter[]
   onlyOverridden: boolean
   liveBrokers: ReadonlySet<number>
-  minIsrOf: (topic: TopicDescription) => number
+  minIsrOf: (topic: TopicDescription, partition: PartitionDescription) => number
   withElr: boolean
 }
 
@@ -95,7 +95,7 @@ export function describe(topics: readonly TopicDescription[], options: DescribeO
     const partitions = topic.partitions.filter(
       partition =>
         filters.length === 0 ||
-        filters.some(filter => conditions[filter](partition, minIsrOf(topic), liveBrokers)),
+        filters.some(filter => conditions[filter](partition, minIsrOf(topic, partition), liveBrokers)),
     )
     if (filters.length > 0 && partitions.length === 0) continue
     if (out.isForTerminal) {

@@ -7,6 +7,7 @@ import {
   ServerError,
 } from '@vivarium/kafka-client'
 import { errorCode, type MetadataResponse, ZERO_UUID } from '@vivarium/kafka-protocol'
+import { partitionMinIsr } from '@vivarium/kafka-protocol/internal'
 import { metadataOf } from './cluster.ts'
 import { isFailure } from './server-error.ts'
 import type { PartitionDescription, TopicDescription } from './topic-description.ts'
@@ -36,7 +37,7 @@ export async function listTopics(
 export interface Described {
   topics: TopicDescription[]
   liveBrokers: ReadonlySet<number>
-  minIsrOf: (topic: TopicDescription) => number
+  minIsrOf: (topic: TopicDescription, partition: PartitionDescription) => number
 }
 
 /** Collects the details of the wanted topics for `--describe`. */
@@ -80,8 +81,11 @@ export async function describeTopics(
   return {
     topics: described,
     liveBrokers: new Set(brokers.map(({ nodeId }) => nodeId)),
-    minIsrOf: ({ name }) =>
-      Number(configs.get(name)?.find(config => config.name === 'min.insync.replicas')?.value ?? 1),
+    minIsrOf: ({ name }, { replicas, adding }) =>
+      partitionMinIsr(
+        configs.get(name)?.find(config => config.name === 'min.insync.replicas'),
+        replicas.length - adding.length,
+      ),
   }
 }
 

@@ -261,3 +261,22 @@ test('top sorts topics by rate and groups by lag, and fits into any terminal', (
     '71.0G',
   ])
 })
+
+test('doctor names the command that ends an outage of absent brokers, and the partitions that an upgrade would block', () => {
+  const findingsWith = (minIsr: number, hasChosenMinIsr: boolean) =>
+    examineBrokers({
+      clusterId: 'c',
+      controller: 1,
+      brokers: [{ id: 1, address: 'k1:9092', error: null, clusterId: 'c' }],
+      partitions: [{ name: 't-0', leader: 1, replicas: [3, 2, 1], isr: [1], minIsr, hasChosenMinIsr }],
+      moving: new Set(),
+    })
+      .map(({ text, fix }) => `${text} ${fix}`)
+      .join('\n')
+  assert.match(findingsWith(2, false), /run vivarium drain 2 3 --reduce-replicas$/m)
+  assert.match(
+    findingsWith(1, false),
+    /will reject writes with acks=all once all brokers run this release.*: t-0/,
+  )
+  assert.doesNotMatch(findingsWith(1, true), /reject|drain/)
+})

@@ -105,6 +105,10 @@ export const fetch = api(
           },
           { since: 12, tag: 2, taggedSince: 12 },
         ),
+        // Vivarium's own, for a follower that is catching up: the leader's segment that has these records.
+        segmentBaseOffset: int64({ since: 12, default: -1, ignorable: true, tag: 20_000, taggedSince: 12 }),
+        // The time since that segment got its last record. Unlike a time of day, it does not depend on the two clocks.
+        segmentAgeMs: int64({ since: 12, default: -1, ignorable: true, tag: 20_001, taggedSince: 12 }),
         abortedTransactions: array(
           {
             producerId: int64({ since: 4 }),

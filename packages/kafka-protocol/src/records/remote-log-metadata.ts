@@ -27,6 +27,16 @@ export const remoteLogSegmentMetadata = typed(
 )
 export type RemoteLogSegmentMetadata = Infer<typeof remoteLogSegmentMetadata.fields>
 
+/** The same record with an extension in a tagged field, which Apache's brokers skip. */
+export const extendedRemoteLogSegmentMetadata = typed(
+  { name: 'RemoteLogSegmentMetadataRecord', type: 0, versions: [0, 0], flexibleFrom: 0 },
+  {
+    ...remoteLogSegmentMetadata.fields,
+    /** The time at which the cluster got the segment's last record. */
+    arrivedMs: int64({ default: -1, tag: 20_000, taggedSince: 0 }),
+  },
+)
+
 /** A state change of a segment that is being copied or deleted. */
 export const remoteLogSegmentUpdate = typed(
   { name: 'RemoteLogSegmentMetadataUpdateRecord', type: 1, versions: [0, 0], flexibleFrom: 0 },

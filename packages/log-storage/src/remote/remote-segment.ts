@@ -18,6 +18,8 @@ export interface RemoteSegment {
   readonly epochs: readonly EpochStart[]
   readonly brokerId: number
   readonly createdMs: number
+  /** The time at which the cluster got its last record, if that is known. It was no later than `createdMs`. */
+  readonly arrivedMs?: number
 }
 
 /** A partition with a directory in remote storage. Its topic may no longer exist. */

@@ -8,6 +8,24 @@ export interface TimestampedOffset {
   timestampMs: number
 }
 
+const dayMs = 24 * 3_600_000
+
+/** A timestamp that is further ahead is taken for a mistake, such as a time in microseconds. */
+export function isPlausible(timestampMs: number, nowMs: number): boolean {
+  return timestampMs <= nowMs + dayMs
+}
+
+/**
+ * The time from which retention counts for a segment, given its largest timestamp. It is never before the arrival, so
+ * that records with old timestamps, such as imported or restored ones, stay for the whole retention.
+ */
+export function retainedSinceMs(
+  { timestampMs, arrivedMs }: { timestampMs: number; arrivedMs: number },
+  nowMs: number,
+): number {
+  return isPlausible(timestampMs, nowMs) ? Math.max(timestampMs, arrivedMs) : arrivedMs
+}
+
 /**
  * A segment's metadata, kept in memory so that the segment's files need not be read. The metadata changes
  * with every appended batch until the log rolls.
@@ -20,10 +38,12 @@ export class SegmentInfo {
    */
   readonly createdMs: number
   /**
-   * Time of the last append. It is stored as the modification time of the `.log` file, so everything else
-   * that writes to that file, or replaces it, must restore the time.
+   * The time at which the cluster got the last batch. It is stored as the modification time of the `.log` file, so
+   * everything else that writes to that file, or replaces it, must restore the time.
    */
   changedMs: number
+  /** Whether the last batch was written later than that, so that the file's time must be set back. */
+  isBackdated = false
   /** The offset after the last batch. */
   nextOffset: number
   sizeBytes = 0
@@ -65,22 +85,26 @@ export class SegmentInfo {
     this.nextOffset = lastOffset + 1
   }
 
+  /** Call before a batch is appended. `ageMs` is positive if another replica has had the batch for that long. */
+  noteArrival(nowMs: number, ageMs: number): void {
+    this.isBackdated = ageMs > 0
+    if (!this.isBackdated) this.changedMs = nowMs
+    else this.changedMs = this.sizeBytes === 0 ? nowMs - ageMs : Math.max(this.changedMs, nowMs - ageMs)
+  }
+
   /** The largest record timestamp or, if the records have no timestamps, the time of the last append. */
   get newestMs(): number {
     return this.largestTimestampMs >= 0 ? this.largestTimestampMs : this.changedMs
   }
 
-  /**
-   * The time from which retention counts. It is never before the last append, so that records with old
-   * timestamps, such as imported or restored ones, stay for the whole retention.
-   */
-  get retainedSinceMs(): number {
-    return Math.max(this.largestTimestampMs, this.changedMs)
+  retainedSinceMs(nowMs: number): number {
+    return retainedSinceMs({ timestampMs: this.largestTimestampMs, arrivedMs: this.changedMs }, nowMs)
   }
 
   /** The time from which `max.compaction.lag.ms` counts: that of the first batch. */
-  get oldestMs(): number {
-    return this.firstTimestampMs >= 0 ? this.firstTimestampMs : this.createdMs
+  oldestMs(nowMs: number): number {
+    const { firstTimestampMs } = this
+    return firstTimestampMs >= 0 && isPlausible(firstTimestampMs, nowMs) ? firstTimestampMs : this.createdMs
   }
 }
 

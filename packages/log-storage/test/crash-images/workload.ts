@@ -65,7 +65,7 @@ class Workload {
     this.#config = {
       segmentBytes: this.#chance.between(300, 2500),
       indexIntervalBytes: this.#chance.pick([0, 100, 400]),
-      flushMessages: this.#chance.pick([1, 1, 1, 10, Number.MAX_SAFE_INTEGER]),
+      syncsEachWrite: this.#chance.pick([true, true, true, false, false]),
       retentionBytes: this.#chance.pick([-1, 3000]),
       cleanupPolicy: this.#isCompacted ? ['compact', 'delete'] : ['delete'],
       minCleanableDirtyRatio: 0,
@@ -196,7 +196,7 @@ class Workload {
     expected.append(bytes)
     this.#note(`appended up to ${log.logEndOffset}`)
     const { endOffset, cuts } = expected
-    const isSynced = log.config.flushMessages === 1
+    const isSynced = log.config.syncsEachWrite
     const written = log.written().then(() => {
       if (cuts !== expected.cuts) return
       expected.writtenOffset = Math.max(expected.writtenOffset, endOffset)

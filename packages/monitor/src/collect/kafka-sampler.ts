@@ -90,7 +90,7 @@ export class KafkaSampler {
       discoverMetrics,
       readPage,
       awakeMs,
-      settingOf,
+      minIsrOf: topic => this.changes.minIsrOf(topic),
       known: earlier.brokers,
     })
     this.#quorum = new QuorumProber(client, earlier.brokers?.quorum ?? null)

@@ -16,13 +16,13 @@ const maxBrokers = 1_000
  * request.
  */
 const service = handler(rebalance, [0, 0], async (request, _context, { controller, rebalancer }) => {
-  const { action, brokers: ids, throttle, validateOnly } = request
+  const { action, brokers: ids, throttle, validateOnly, reducesReplicas } = request
   if (!controller.isActive) return { errorCode: errorCode.NOT_CONTROLLER }
   try {
     if (throttle < 0 || ids.length > maxBrokers)
       throw new Error('The throttle is negative, or there are too many brokers')
     if (action === 'start') {
-      const plan = await rebalancer.begin({ drained: ids, throttle }, validateOnly)
+      const plan = await rebalancer.begin({ drained: ids, throttle, reducesReplicas }, validateOnly)
       const brokers = plan.brokers.map(({ id, before, after }) => ({
         id,
         replicas: [before.replicas, after.replicas],

@@ -15,6 +15,8 @@ export interface Goal {
   readonly drained: readonly number[]
   /** The replication throttle in bytes per second. 0 means the configured default. */
   readonly throttle: number
+  /** Whether topics lose replicas if too few brokers remain. This permission ends with the drain. */
+  readonly reducesReplicas?: boolean
 }
 
 const none: Goal = { state: 'done', drained: [], throttle: 0 }
@@ -105,7 +107,12 @@ function parseGoal(text: string): Goal | string {
   if (!Array.isArray(drained) || !drained.every(isBrokerId)) return '"drained" is not a list of broker ids'
   if (typeof throttle !== 'number' || !Number.isFinite(throttle) || throttle < 0)
     return '"throttle" is not a number of bytes per second'
-  return { state, drained, throttle }
+  return {
+    state,
+    drained,
+    throttle,
+    ...(state === 'running' && json.reducesReplicas === true && { reducesReplicas: true }),
+  }
 }
 
 function isBrokerId(id: unknown): id is number {

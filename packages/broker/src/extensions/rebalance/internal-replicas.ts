@@ -3,36 +3,38 @@
  *
  * A cluster that begins with one broker creates `__consumer_offsets` with one replica. If that stayed so, one
  * lost disk would make every group skip or repeat records, however large the cluster has become. So the
- * controller adds replicas to each of these topics whose replication factor is not set. When all three replicas
- * of every partition are in sync, it raises the topic's `min.insync.replicas` to 2. A drain to fewer than three
- * brokers takes both back.
+ * controller adds replicas to each of these topics whose replication factor is not set. A drain to fewer than three
+ * brokers takes them back. The minimum of in-sync replicas follows by itself (`metadata/min-isr.ts`), unless one is
+ * stored, as by older releases. Such a minimum is removed once it no longer fits.
  *
  * Invariants:
- * - Replicas are added only after a broker has arrived, or by a new controller to a topic that has not had its three
- *   replicas yet or may have lost them in a drain. An operator who reassigns the partitions in order to remove
+ * - Replicas are added only after a broker has arrived, or by a new controller to a topic that has not been
+ *   reassigned since the brokers registered, or may have lost its replicas in a drain. An operator who reassigns the partitions in order to remove
  *   brokers is therefore not overruled while those brokers still run.
  * - No replica is moved or removed here, and no leader changes.
  * - The minimum never rises while that would make a partition refuse writes.
  */
+import { safeReplication } from '@vivarium/kafka-protocol/internal'
 import type { Log, Timer } from '@vivarium/platform'
-import { safeReplication } from '../../metadata/default-replication.ts'
-import type { EntityConfigs } from '../../metadata/entity-configs.ts'
-import { brokersTopics, followsClusterSize, hasChosenMinIsr } from '../../metadata/internal-topics.ts'
+import { brokersTopics, chosenMinIsr, followsClusterSize } from '../../metadata/internal-topics.ts'
 import type { CachedPartition } from '../../metadata/metadata-cache.ts'
+import { minIsrKey } from '../../metadata/min-isr.ts'
+import { paths } from '../../metadata/zookeeper-layout.ts'
+import { BlockedCommits } from './blocked-commits.ts'
 import { startIfUnchanged } from './controller-view.ts'
 import { ongoingMoves, type RebalanceHost } from './host.ts'
 import { Planner } from './planner/index.ts'
 import type { Rebalancer } from './rebalancer.ts'
 
-const minIsrKey = 'min.insync.replicas'
 /** Brokers that start together cause only one reassignment. */
 const delayMs = 2_000
 
-type Host = RebalanceHost & { readonly rebalancer: Rebalancer; readonly configs: EntityConfigs }
+type Host = RebalanceHost & { readonly epoch: number; readonly rebalancer: Rebalancer }
 
 export class InternalReplicas {
   readonly #broker: Host
   readonly #log: Log
+  readonly #blockedCommits: BlockedCommits
   /** For each topic, the live brokers that it has already been offered. */
   readonly #offered = new Map<string, readonly number[]>()
   #timer: Timer | null = null
@@ -43,14 +45,17 @@ export class InternalReplicas {
   constructor(broker: Host) {
     this.#broker = broker
     this.#log = broker.log.named('kafka.controller.InternalReplicas')
+    this.#blockedCommits = new BlockedCommits(broker, this.#log)
   }
 
   start(): void {
+    this.#blockedCommits.start()
     this.#stopListening = this.#broker.metadata.onUpdate(() => this.#schedule())
     this.#broker.rebalancer.onUndrain(brokers => this.#schedule(brokers))
   }
 
   stop(): void {
+    this.#blockedCommits.stop()
     this.#stopListening?.()
     this.#stopListening = null
     this.#timer?.cancel()
@@ -88,7 +93,7 @@ export class InternalReplicas {
     try {
       for (const topic of this.#broker.controller.isActive ? this.#topics : []) {
         if (!(await this.#addReplicas(topic))) this.#isOutdated = true
-        await this.#adjustMinIsr(topic)
+        await this.#removeStoredMinIsr(topic)
       }
     } catch (error) {
       this.#isOutdated = true
@@ -109,11 +114,11 @@ export class InternalReplicas {
     const { metadata, controller, rebalancer } = this.#broker
     // A drain that was planned while another broker was down may have left fewer replicas than there is room for.
     const hasDrained = rebalancer.goal.drained.length > 0
-    if (!this.#offered.has(topic) && !hasDrained && (await this.#hasRaisedMinIsr(topic)))
-      this.#offered.set(
-        topic,
-        metadata.liveBrokers().map(({ id }) => id),
-      )
+    if (!this.#offered.has(topic) && !hasDrained) {
+      const passedOver = await this.#passedOver(topic)
+      // A drain may have been taken back meanwhile.
+      if (!this.#offered.has(topic)) this.#offered.set(topic, passedOver)
+    }
     const targets = metadata
       .liveBrokers()
       .filter(({ id }) => !rebalancer.retiredBrokers.includes(id))
@@ -142,16 +147,20 @@ export class InternalReplicas {
     return isDone
   }
 
-  /** Such a topic has had its three replicas. If it has fewer now, an operator or a drain has removed them. */
-  async #hasRaisedMinIsr(topic: string): Promise<boolean> {
-    const { configs } = this.#broker
-    await configs.loadTopic(topic)
-    return configs.topicTexts(topic).get(minIsrKey) === String(safeReplication.minIsr)
+  /** The brokers that were already running when the whole topic was last reassigned, with them or without. */
+  async #passedOver(topic: string): Promise<number[]> {
+    const { id, epoch, features, zookeeper } = this.#broker
+    const stat = await zookeeper.exists(paths.topic(topic))
+    const factors = new Set(this.#partitionsOf(topic).map(({ replicas }) => replicas.length))
+    if (stat === null || stat.version === 0 || factors.size > 1) return []
+    return [{ id, epoch }, ...features.peers.values()]
+      .filter(broker => broker.epoch < Number(stat.mzxid))
+      .map(broker => broker.id)
   }
 
-  async #adjustMinIsr(topic: string): Promise<void> {
-    const { settings, configs, rebalancer } = this.#broker
-    if (hasChosenMinIsr(settings, topic)) return
+  async #removeStoredMinIsr(topic: string): Promise<void> {
+    const { settings, configs, features, rebalancer } = this.#broker
+    if (chosenMinIsr(settings, topic) !== null) return
     const partitions = this.#partitionsOf(topic)
     const { factor, minIsr } = safeReplication
     const isSafe = partitions.length > 0 && partitions.every(({ isr }) => isr.length >= factor)
@@ -161,11 +170,11 @@ export class InternalReplicas {
     await configs.loadTopic(topic)
     const present = configs.topicTexts(topic).get(minIsrKey)
     // The topics with a setting of their own got its value at their creation, so that 1 is nobody's choice.
-    const isLow =
-      present === undefined || (present === '1' && brokersTopics.get(topic)!.minIsrKey !== undefined)
-    if (isSafe ? !isLow : present !== String(minIsr)) return
+    const isTooLow = isSafe && present === '1' && brokersTopics.get(topic)!.minIsrKey !== undefined
+    const isTooHigh = isDrained && present === String(minIsr)
+    if (!isTooHigh && !(isTooLow && features.derivesMinIsr)) return
     const { [minIsrKey]: _, ...others } = await configs.read('topics', topic)
-    await configs.write('topics', topic, isSafe ? { ...others, [minIsrKey]: String(minIsr) } : others)
-    this.#log.info(`${minIsrKey} of ${topic} is now ${isSafe ? minIsr : "the brokers' default"}`)
+    await configs.write('topics', topic, others)
+    this.#log.info(`${topic} no longer has ${minIsrKey}=${present}, so its minimum follows its replicas`)
   }
 }

@@ -48,7 +48,7 @@ export function planRebalance(
   )
   if (wide !== undefined)
     throw new Error(
-      `The topic ${wide.topic} has ${wide.replicas.length} replicas, but only ${targets.length} brokers would remain. Fix: add a broker, or lower its replication factor`,
+      `The topic ${wide.topic} has ${wide.replicas.length} replicas, but only ${targets.length} brokers would remain. Fix: add a broker, or lower its replication factor, as vivarium drain --reduce-replicas does for all topics`,
     )
 
   const planner = new Planner(partitions, targets).narrow(leaving)

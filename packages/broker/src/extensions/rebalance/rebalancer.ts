@@ -19,7 +19,8 @@
  * - A running rebalance makes progress, or `status.problem` says what it is waiting for
  *   (`progress-watch.ts`).
  * - A move starts only from the assignment that it was planned for, so it never changes a replication factor.
- *   Only the brokers' own topics lose replicas, if too few brokers remain (`internal-replicas.ts`).
+ *   If too few brokers remain, the brokers' own topics lose replicas (`internal-replicas.ts`), and other topics only
+ *   if the operator has allowed that.
  * - The throttle is derived from the goal, so it cannot outlive the rebalance.
  * - A bug stops the rebalancer but not the broker, because the same goal would crash the next controller too.
  */
@@ -28,7 +29,7 @@ import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { type Log, Semaphore, type Timer } from '@vivarium/platform'
 import { counted, isBug } from '@vivarium/platform/internal/base'
 import { followsClusterSize } from '../../metadata/internal-topics.ts'
-import { minInSyncReplicas } from '../../settings/log-config.ts'
+import { minInSyncReplicas } from '../../metadata/min-isr.ts'
 import { AutoRebalance } from './auto-rebalance.ts'
 import { ControllerView } from './controller-view.ts'
 import { type Goal, StoredGoal } from './goal.ts'
@@ -160,13 +161,15 @@ export class Rebalancer {
       const running = this.goal.state === 'running' ? this.goal : wanted
       const drained = [...new Set([...this.goal.drained, ...wanted.drained])]
       const run = this.#newRun()
-      const plan = await this.#planRound(run, drained)
+      const reducesReplicas = wanted.reducesReplicas === true || running.reducesReplicas === true
+      const plan = await this.#planRound(run, { drained, reducesReplicas })
       await this.#requireKnown(
         drained,
         plan.brokers.map(({ id }) => id),
       )
       if (isDryRun) return plan
-      await this.#goal.store({ state: 'running', drained, throttle: wanted.throttle || running.throttle })
+      const throttle = wanted.throttle || running.throttle
+      await this.#goal.store({ state: 'running', drained, throttle, reducesReplicas })
       this.#replaceRun(run)
       this.#logPlan()
       return plan
@@ -301,7 +304,7 @@ export class Rebalancer {
     if (!isInformed || (await this.#advance(run))) return
     // Plan again before declaring the rebalance complete, because topics and brokers may have changed during
     // the round.
-    const { round, measurement } = await this.#planRound(run, this.goal.drained)
+    const { round, measurement } = await this.#planRound(run, this.goal)
     const obstacle = await round.obstacle(measurement)
     if (obstacle !== null) throw new Error(obstacle)
     this.#logPlan()
@@ -330,7 +333,7 @@ export class Rebalancer {
    * Measures the cluster and plans the next round of reassignments. Rejects with the reason if the goal is
    * unreachable.
    */
-  async #planRound(run: Run, drained: readonly number[]) {
+  async #planRound(run: Run, { drained, reducesReplicas }: Pick<Goal, 'drained' | 'reducesReplicas'>) {
     const { features, metadata } = this.#broker
     if (!features.hasRebalancer)
       throw new Error(
@@ -340,7 +343,7 @@ export class Rebalancer {
     const { moves, firstRound, brokers } = planRebalance(measurement, metadata.liveBrokers(), {
       leaving: [...drained, ...this.#deadBrokers],
       balances: run.finishedRounds < maxBalancingRounds,
-      mayNarrow: topic => followsClusterSize(this.#broker.settings, topic),
+      mayNarrow: topic => reducesReplicas || followsClusterSize(this.#broker.settings, topic),
     })
     if (run.round?.hasStarted && ++run.finishedRounds === maxBalancingRounds)
       this.#log.warn(`Balancing ends after ${maxBalancingRounds} rounds, because the cluster keeps changing`)
@@ -387,11 +390,11 @@ export class Rebalancer {
    * to accept writes or to keep its records.
    */
   async #revert({ topic, partition, from }: Move): Promise<boolean> {
-    const { controller, settings, configs } = this.#broker
+    const { controller, configs } = this.#broker
     await configs.loadTopic(topic)
     const view = await ControllerView.of(controller)
     const isr = view.partition(topic, partition)?.isr ?? []
-    const minIsr = Math.min(from.length, minInSyncReplicas(settings.values, configs.topicTexts(topic)))
+    const minIsr = Math.min(from.length, minInSyncReplicas(this.#broker, topic, from.length))
     if (isr.length >= minIsr && isr.filter(id => from.includes(id)).length < minIsr) return false
     const answer = await controller.reassign(topic, partition, null)
     if (answer === null || answer.errorCode === errorCode.UNKNOWN_SERVER_ERROR)

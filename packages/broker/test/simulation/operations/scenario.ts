@@ -9,6 +9,8 @@
  * 2. The faults end. The operator removes the obstacles that a waiting operation may name.
  * 3. The operator undeletes or purges every deleted topic, and restores every backup into a new cluster.
  *
+ * Every fourth seed then resizes a second cluster, which has no replication settings (`default-settings.ts`).
+ *
  * Invariants:
  * - No acknowledged record or committed offset is lost, and no aborted record is visible (`record-model.ts`).
  * - No deleted key or topic returns, unless the operator undeletes or restores it (`topic-model.ts`).
@@ -25,6 +27,7 @@ import { Auditor } from './auditor.ts'
 import { Backups } from './backups.ts'
 import { flipBitOnLeader } from './bit-flip.ts'
 import { brokerOperations } from './broker-operations.ts'
+import { liveWithDefaults } from './default-settings.ts'
 import { causeFaults } from './disturbances.ts'
 import { featuresOf, hasRequiredFeatures } from './features.ts'
 import {
@@ -48,6 +51,7 @@ export async function live(seed: number): Promise<Outcome> {
   const scene = new Scene(seed, features)
   try {
     await run(scene)
+    if (seed % 4 === 0) await liveWithDefaults(seed)
   } catch (error) {
     if (process.env.LOGS !== undefined) printLogs(scene)
     throw new Error(`replay with SEED=${seed} (LOGS=1 shows what the operator did and the brokers logged)`, {

@@ -42,13 +42,15 @@ export async function askBrokers(cluster: Cluster): Promise<BrokerFacts> {
       }),
     ),
     partitions: topics.flatMap(topic =>
-      topic.partitions.map(({ index, leader, replicas, isr }) => ({
-        name: `${topic.name}-${index}`,
+      topic.partitions.map(partition => ({
+        name: `${topic.name}-${partition.index}`,
         isThrottled: [...topic.configs].some(([key, value]) => key.endsWith('.throttled.replicas') && value),
-        leader,
-        replicas,
-        isr,
-        minIsr: minIsrOf(topic),
+        leader: partition.leader,
+        replicas: partition.replicas,
+        adding: partition.adding.length,
+        isr: partition.isr,
+        minIsr: minIsrOf(topic, partition),
+        hasChosenMinIsr: topic.configs.has('min.insync.replicas'),
       })),
     ),
     moving: new Set(

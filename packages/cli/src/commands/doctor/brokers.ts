@@ -1,3 +1,4 @@
+import { commandToGoOnWithout, derivedMinIsr } from '@vivarium/kafka-protocol/internal'
 import { countedWithVerb, type Finding, ok, problem, some, warning } from './finding.ts'
 import { examineSpace, type Space } from './space.ts'
 
@@ -5,8 +6,12 @@ export interface PartitionFacts {
   name: string
   leader: number | null
   replicas: readonly number[]
+  /** The number of replicas that a reassignment is adding. */
+  adding?: number
   isr: readonly number[]
   minIsr: number
+  /** Whether the topic or the brokers set that minimum. */
+  hasChosenMinIsr?: boolean
   /** Whether a replication throttle is configured for the partition's topic. */
   isThrottled?: boolean
 }
@@ -58,7 +63,8 @@ export function examineBrokers({
       )
   }
   const registered = new Set(brokers.map(({ id }) => id))
-  for (const id of new Set(partitions.flatMap(({ replicas }) => replicas).filter(id => !registered.has(id))))
+  const absent = [...new Set(partitions.flatMap(({ replicas }) => replicas)).difference(registered)]
+  for (const id of absent)
     findings.push(
       problem(
         `broker ${id}`,
@@ -81,7 +87,12 @@ export function examineBrokers({
     directories.map(({ path, ...space }) => examineSpace(`broker ${id}: ${path}`, space)),
   )
   findings.push(...disks.filter(({ severity }) => severity !== 'ok'))
-  return [...findings, ...examineOffline(partitions, registered), ...examinePartitions(partitions, moving)]
+  return [
+    ...findings,
+    ...examineOffline(partitions, registered),
+    ...examinePartitions(partitions, moving, absent),
+    ...examineUpgrade(partitions),
+  ]
 }
 
 function examineOffline(partitions: readonly PartitionFacts[], registered: ReadonlySet<number>): Finding[] {
@@ -113,7 +124,33 @@ function examineOffline(partitions: readonly PartitionFacts[], registered: Reado
 const throttleFix =
   'remove the replication throttle: kafka-reassign-partitions.sh --verify with the plan that set it, or kafka-configs.sh --alter --topic TOPIC --delete-config leader.replication.throttled.replicas,follower.replication.throttled.replicas'
 
-function examinePartitions(partitions: readonly PartitionFacts[], moving: ReadonlySet<string>): Finding[] {
+/** Finds the partitions that accept writes only because a broker that derives no minimum is still running. */
+function examineUpgrade(partitions: readonly PartitionFacts[]): Finding[] {
+  const names = partitions
+    .filter(
+      ({ leader, isr, minIsr, hasChosenMinIsr }) =>
+        leader !== null && hasChosenMinIsr === false && isr.length >= minIsr,
+    )
+    .filter(({ isr, replicas, adding = 0 }) => isr.length < derivedMinIsr(replicas.length - adding))
+    .map(({ name }) => name)
+  if (names.length === 0) return []
+  return [
+    warning(
+      countedWithVerb(names.length, 'partition', [
+        'has a single in-sync replica',
+        'have a single in-sync replica',
+      ]),
+      `they will reject writes with acks=all once all brokers run this release, which needs two: ${some(names)}`,
+      'before the upgrade, bring their other replicas back, or set min.insync.replicas=1 on their topics',
+    ),
+  ]
+}
+
+function examinePartitions(
+  partitions: readonly PartitionFacts[],
+  moving: ReadonlySet<string>,
+  absent: readonly number[],
+): Finding[] {
   const namesOf = (isSo: (partition: PartitionFacts) => boolean) =>
     partitions.filter(isSo).map(({ name }) => name)
   // A partition with fewer replicas than min.insync.replicas accepts writes while all of them are in sync.
@@ -135,6 +172,7 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
     const text = `is set although no reassignment is running: ${some([...throttled])} may catch up slowly`
     findings.push(warning('replication throttle', text, throttleFix))
   }
+  const forGood = absent.length > 0 ? `. If they are gone for good, run ${commandToGoOnWithout(absent)}` : ''
   if (blocked.length > 0)
     findings.push(
       problem(
@@ -143,7 +181,7 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
           'reject writes with acks=all',
         ]),
         `fewer replicas than min.insync.replicas are in sync: ${some(blocked)}`,
-        fixFor(blocked, 'start the missing brokers'),
+        fixFor(blocked, `start the missing brokers${forGood}`),
       ),
     )
   if (behind.length > 0)

@@ -7,9 +7,9 @@ import { paths, readConfig } from '@vivarium/broker/metadata'
 import { Admin, type Cluster, ServerError } from '@vivarium/kafka-client'
 import { checked, listKept } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
-import { rebalance } from '@vivarium/kafka-protocol/internal'
+import { derivedMinIsr, rebalance } from '@vivarium/kafka-protocol/internal'
 import type { ZooKeeper } from '@vivarium/zookeeper-client'
-import { type Finding, ok, problem, warning } from './finding.ts'
+import { type Finding, ok, problem, some, warning } from './finding.ts'
 import { examineWayBack } from './way-back.ts'
 import { childrenOf, concurrentReads, ifMissing } from './znodes.ts'
 
@@ -29,6 +29,7 @@ export async function examineLeaving(cluster: Cluster, zk: ZooKeeper): Promise<F
     ...(await examineGroups(cluster)),
     ...(await examineGroupConfigs(zk)),
     ...(await examineTopics(zk)),
+    ...(await examineMinIsr(cluster)),
     ...(await examineOperations(cluster, zk)),
     ...wayBack.findings,
   ]
@@ -96,6 +97,28 @@ async function examineTopics(zk: ZooKeeper): Promise<Finding[]> {
       )
   }
   return findings
+}
+
+/** Apache's brokers derive no minimum, so a single replica would acknowledge writes to these topics. */
+async function examineMinIsr(cluster: Cluster): Promise<Finding[]> {
+  const topics = (await cluster.refresh(null)).filter(({ partitions }) =>
+    partitions.some(({ replicas }) => derivedMinIsr(replicas.length) > 1),
+  )
+  const configs = await new Admin(cluster).describeTopicConfigs(
+    topics.map(({ name }) => name),
+    ['min.insync.replicas'],
+  )
+  const derived = [...configs]
+    .filter(([, [entry]]) => entry?.source === 'DEFAULT_CONFIG')
+    .map(([name]) => name)
+  if (derived.length === 0) return []
+  return [
+    warning(
+      `topics ${some(derived.sort())}`,
+      'set no min.insync.replicas, which falls from 2 to 1 with the first of Apache’s brokers',
+      'run vivarium configs alter TOPIC min.insync.replicas=2 for each, or set it for all brokers if no topic has two replicas',
+    ),
+  ]
 }
 
 async function examineOperations(cluster: Cluster, zk: ZooKeeper): Promise<Finding[]> {

@@ -24,6 +24,7 @@ import {
   ServerError,
 } from '@vivarium/kafka-client'
 import { describeConfigs, errorCode } from '@vivarium/kafka-protocol'
+import type { DescribedMinIsr } from '@vivarium/kafka-protocol/internal'
 import type { Log } from '@vivarium/platform'
 import { getOrInsert, within } from '@vivarium/platform/internal/base'
 import type { ClusterChange, ReplicationThrottle } from '../../records/clients.ts'
@@ -103,6 +104,13 @@ export class ChangeWatcher {
   /** The effective value of a topic's setting, if it has been read. */
   settingOf(topic: string, key: string): string | undefined {
     return this.#topics.get(topic)?.get(key)?.value ?? undefined
+  }
+
+  minIsrOf(topic: string): DescribedMinIsr {
+    const found = this.#topics.get(topic)?.get('min.insync.replicas')
+    return (
+      found && { value: found.value, source: found.source === source.default ? 'DEFAULT_CONFIG' : 'chosen' }
+    )
   }
 
   throttleOf(partitions: readonly string[]): ReplicationThrottle | undefined {

@@ -1,6 +1,11 @@
 import { Admin, Cluster, type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
 import { describeLogDirs, errorCode, listOffsets, metadata } from '@vivarium/kafka-protocol'
-import { byTopic, partitionName } from '@vivarium/kafka-protocol/internal'
+import {
+  byTopic,
+  type DescribedMinIsr,
+  partitionMinIsr,
+  partitionName,
+} from '@vivarium/kafka-protocol/internal'
 import { type Clock, parseAddress, Semaphore, sleep } from '@vivarium/platform'
 import { getOrInsert, reportIfBug, within } from '@vivarium/platform/internal/base'
 import type { ClientExperience } from '../../records/clients.ts'
@@ -56,8 +61,8 @@ export interface BrokerScraperOptions {
   /** Returns the metrics URL for a broker that has no entry in `metrics`. */
   discoverMetrics?: (id: number, address: string) => string | undefined
   readPage?: ReadPage | undefined
-  /** Returns a topic's setting from a source that follows changes closely. */
-  settingOf?: (topic: string, key: string) => string | undefined
+  /** Returns a topic's minimum from a source that follows changes closely. */
+  minIsrOf?: (topic: string) => DescribedMinIsr
   /** The last sample of an earlier run, so that brokers that are down now can be named. */
   known?: BrokersRecord | null
 }
@@ -172,7 +177,12 @@ export class BrokerScraper implements AsyncDisposable {
       topics: topicNames.size,
       systemTopics: [...topicNames].filter(isSystemTopic).length,
       partitions: partitions.length,
-      ...healthOf(partitions, brokers, topic => this.#minIsrOf(topic), this.#addingReplicas),
+      ...healthOf(
+        partitions,
+        brokers,
+        (topic, factor) => this.#minIsrOf(topic, factor),
+        this.#addingReplicas,
+      ),
       stalled: this.#stalled.at(nowMs),
       silentTopics: trouble(this.#silent.map(name => ({ name }))),
     }
@@ -266,8 +276,8 @@ export class BrokerScraper implements AsyncDisposable {
     }
   }
 
-  #minIsrOf(topic: string): number {
-    return Number(this.#options.settingOf?.(topic, 'min.insync.replicas') ?? this.#minIsr.of(topic) ?? 1)
+  #minIsrOf(topic: string, factor: number): number {
+    return partitionMinIsr(this.#options.minIsrOf?.(topic) ?? this.#minIsr.of(topic), factor)
   }
 
   #brokersIn(
@@ -413,8 +423,7 @@ export class BrokerScraper implements AsyncDisposable {
       // respond, and partitions are under-replicated whether or not they are being reassigned.
       const mayBeReassigning = lagging.length > 0 && down.length === 0
       this.#addingReplicas = mayBeReassigning ? await this.#readAddingReplicas() : new Map()
-      const isUnknown = (topic: string) =>
-        this.#options.settingOf?.(topic, 'min.insync.replicas') === undefined
+      const isUnknown = (topic: string) => this.#options.minIsrOf?.(topic) === undefined
       const topicsOf = (list: readonly Partition[]) =>
         new Set(list.map(({ topic }) => topic).filter(isUnknown))
       await this.#minIsr

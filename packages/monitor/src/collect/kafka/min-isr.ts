@@ -1,4 +1,5 @@
 import { Admin, type Cluster } from '@vivarium/kafka-client'
+import type { DescribedMinIsr } from '@vivarium/kafka-protocol/internal'
 
 const key = 'min.insync.replicas'
 /** How long the setting is cached for an under-replicated topic, and for any other. */
@@ -10,15 +11,15 @@ const topicsPerScrape = 500
 /** Caches `min.insync.replicas` for all topics. */
 export class MinIsr {
   readonly #cluster: Cluster
-  readonly #known = new Map<string, { value: number; readMs: number }>()
+  readonly #known = new Map<string, { described: DescribedMinIsr; readMs: number }>()
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
   }
 
-  /** null: not read yet. */
-  of(topic: string): number | null {
-    return this.#known.get(topic)?.value ?? null
+  /** Returns undefined until the setting has been read. */
+  of(topic: string): DescribedMinIsr {
+    return this.#known.get(topic)?.described
   }
 
   /** Reads missing and stale values: first the `urgent` topics, then some of the others. */
@@ -33,6 +34,9 @@ export class MinIsr {
     ]
     if (due.length === 0) return
     for (const [name, [entry]] of await new Admin(this.#cluster).describeTopicConfigs(due, [key]))
-      this.#known.set(name, { value: Number(entry?.value ?? 1), readMs: nowMs })
+      this.#known.set(name, {
+        described: entry && { value: entry.value, source: entry.source },
+        readMs: nowMs,
+      })
   }
 }

@@ -42,7 +42,7 @@ type Health = Pick<
 export function healthOf(
   partitions: readonly Partition[],
   brokers: readonly { id: number; isUp: boolean }[],
-  minIsrOf: (topic: string) => number,
+  minIsrOf: (topic: string, factor: number) => number,
   addingReplicas: ReadonlyMap<string, number> = new Map(),
 ): Health {
   const up = new Set(brokers.filter(({ isUp }) => isUp).map(({ id }) => id))
@@ -50,18 +50,20 @@ export function healthOf(
   const led = partitions.filter(({ leader }) => up.has(leader))
   const spreadable = brokers.length >= enoughForReplicas ? partitions : []
   const lagging = partitions.filter(partition => inSync(partition) < partition.replicas.length)
-  const isUnderReplicated = (partition: Partition) =>
-    inSync(partition) < partition.replicas.length - (addingReplicas.get(partition.name) ?? 0)
+  const factorOf = ({ name, replicas }: Partition) => replicas.length - (addingReplicas.get(name) ?? 0)
+  const isUnderReplicated = (partition: Partition) => inSync(partition) < factorOf(partition)
   const awaitingIsrShrink = led.filter(partition => inSync(partition) < partition.isr.length).length
   return {
     ...(awaitingIsrShrink > 0 && { awaitingIsrShrink }),
     offline: trouble(partitions.filter(({ leader }) => !up.has(leader))),
     underReplicated: trouble(lagging.filter(isUnderReplicated)),
-    underMinIsr: trouble(lagging.filter(partition => inSync(partition) < minIsrOf(partition.topic))),
+    underMinIsr: trouble(
+      lagging.filter(partition => inSync(partition) < minIsrOf(partition.topic, factorOf(partition))),
+    ),
     notPreferred: led.filter(({ leader, replicas }) => leader !== replicas[0] && up.has(replicas[0]!)).length,
     singleCopy: trouble(spreadable.filter(({ replicas }) => replicas.length === 1)),
     needAll: trouble(
-      spreadable.filter(({ topic, replicas: { length } }) => length > 1 && length <= minIsrOf(topic)),
+      spreadable.filter(({ topic, replicas: { length } }) => length > 1 && length <= minIsrOf(topic, length)),
     ),
   }
 }

@@ -1,3 +1,4 @@
+import { commandToGoOnWithout } from '@vivarium/kafka-protocol/internal'
 import { notesAbout, raisedMinIsr } from '../blame.ts'
 import { probeFacts } from '../facts.ts'
 import { isBrokerListOutdated, isRestarting } from '../presence.ts'
@@ -39,9 +40,18 @@ function partitionsIn(
       )
       const change = kind === 'underMinIsr' ? raisedMinIsr(view, trouble.names) : undefined
       const finding = { ...findingAbout(trouble, summarize), isExcused, notes: notesAbout(change) }
+      if (kind === 'underMinIsr') return [namingAbsentBrokers(finding, view)]
       return [kind === 'underReplicated' ? namingThrottle(finding, view) : finding]
     },
   })
+}
+
+function namingAbsentBrokers(finding: Finding, view: View): Finding {
+  const absent = brokersIn(view).filter(({ isUp }) => !isUp)
+  if (absent.length === 0) return finding
+  const command = commandToGoOnWithout(absent.map(({ id }) => id))
+  const advice = `Fewer replicas are in sync than min.insync.replicas requires. Start ${listed(absent.map(({ name }) => name))}. If they are gone for good, run ${command}.`
+  return { ...finding, notes: { ...finding.notes, advice } }
 }
 
 /** A throttle is the reason only while every broker is up. */
@@ -148,7 +158,8 @@ export const kafkaRules: readonly Rule[] = [
     causes: ['kafka'],
     impact: outage(80, (verb, { share }) => `Writes with acks=all ${verb('fail', 'failed')} on ${share}`),
     silencedBy: 'nothing',
-    advice: 'Fewer replicas are in sync than min.insync.replicas requires. Start the missing brokers.',
+    advice:
+      'Fewer replicas are in sync than min.insync.replicas requires. Start the missing brokers. If they are gone for good, run vivarium drain with their ids and --reduce-replicas.',
   }),
   partitionsIn('stalled', {
     name: 'WritesStalled',
