@@ -224,9 +224,6 @@ metadata:
     vivarium/chart: {{ $root.Chart.Name }}
     {{- include "vivarium.guardedAnnotations" $root | nindent 4 }}
     vivarium/storage: {{ toJson $values.storage | quote }}
-    {{- if eq (last .) "broker" }}
-    vivarium/min-isr: {{ include "vivarium.broker.minIsr" $root | quote }}
-    {{- end }}
 spec:
   serviceName: {{ include "vivarium.name" . }}
   replicas: {{ $values.replicas | default 1 }}

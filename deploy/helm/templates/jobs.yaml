@@ -47,7 +47,6 @@ prefix: {{ include "vivarium.prefix" . | quote }}
 revision: {{ include "vivarium.revision" . | quote }}
 ensembleSize: {{ include "vivarium.ensembleSize" . }}
 brokers: {{ include "vivarium.hasBrokers" . | empty | ternary 0 .Values.broker.replicas }}
-minIsr: {{ include "vivarium.broker.minIsr" . }}
 protocol: {{ include "vivarium.protocol" . }}
 adminSecret: "{{ if .Values.sasl.enabled }}{{ include "vivarium.adminSecret" . }}{{ end }}"
 storage:

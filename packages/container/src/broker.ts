@@ -104,7 +104,7 @@ export function planBroker(container: Container): BrokerPlan {
   if (config.get('node.id') === undefined && config.get('broker.id') === undefined)
     config.set('broker.id', String(defaultId(container, config, isBitnami && !isKraft)))
   addIdToPorts(config)
-  limitMinIsr(container, config)
+  keepMinIsr(container, config)
   const advertised = config.get('advertised.listeners')
   if (config.get('listeners') === undefined && advertised !== undefined)
     config.set(
@@ -159,13 +159,12 @@ function defaultId(container: Container, config: PropertiesFile, generatesId: bo
 }
 
 /**
- * Lowers `min.insync.replicas` to VIVARIUM_MIN_ISR_LIMIT. The chart sets that variable, so that its default
- * does not rise when brokers are added to a cluster whose topics have fewer than three replicas.
+ * A release to which an older chart gave a minimum of 2 keeps it, because its topics with two replicas rely on it. A
+ * former minimum of 1 gives way to the one that the brokers derive.
  */
-function limitMinIsr({ env }: Container, config: PropertiesFile): void {
-  const limit = env.VIVARIUM_MIN_ISR_LIMIT
-  if (limit && Number(limit) < Number(config.get('min.insync.replicas')))
-    config.set('min.insync.replicas', limit, 'VIVARIUM_MIN_ISR_LIMIT')
+function keepMinIsr({ env }: Container, config: PropertiesFile): void {
+  if (env.VIVARIUM_FORMER_MIN_ISR === '2' && config.get('min.insync.replicas') === undefined)
+    config.set('min.insync.replicas', '2', 'VIVARIUM_FORMER_MIN_ISR')
 }
 
 /**

@@ -107,7 +107,6 @@ test('a first installation is marked as rebalanced, because Helm runs no rebalan
       revision: '1',
       ensembleSize: 3,
       brokers: 3,
-      minIsr: 2,
       drainOnScaleDown: true,
       rebalanceOnScaleUp: true,
       generatedSecrets: [],
@@ -126,7 +125,7 @@ test('a first installation is marked as rebalanced, because Helm runs no rebalan
 test('Helm is recognised under the name of any program that embeds it, and other installers are not', async t => {
   const desired = {
     ...{ name: 'kafka', chart: 'vivarium', prefix: '', revision: '1', protocol: '', adminSecret: '' },
-    ...{ ensembleSize: 3, brokers: 3, minIsr: 2, storage: {}, generatedSecrets: [], warnings: [] },
+    ...{ ensembleSize: 3, brokers: 3, storage: {}, generatedSecrets: [], warnings: [] },
     ...{ plainNames: null, drainOnScaleDown: true, rebalanceOnScaleUp: true },
   }
   const annotation = { 'f:metadata': { 'f:annotations': { 'f:meta.helm.sh/release-name': {} } } }

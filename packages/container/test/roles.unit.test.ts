@@ -421,3 +421,11 @@ test('a removed server that returns sets its old data and members aside, but onl
   assert.equal(restarted.moves!.size, 0)
   assert.match(restarted.files.get(restarted.configFile)!, /^dynamicConfigFile=\/data\/agreed$/m)
 })
+
+test('a Helm release keeps a former minimum of 2, and otherwise leaves the minimum to the brokers', async t => {
+  const minimumWith = async (env: Env) =>
+    (await brokerWith(t, { KAFKA_ZOOKEEPER_CONNECT: 'zk', ...env })).given.get('min.insync.replicas')?.value
+  assert.equal(await minimumWith({ VIVARIUM_FORMER_MIN_ISR: '2' }), '2')
+  assert.equal(await minimumWith({ VIVARIUM_FORMER_MIN_ISR: '1' }), undefined)
+  assert.equal(await minimumWith({ VIVARIUM_FORMER_MIN_ISR: '2', KAFKA_MIN_INSYNC_REPLICAS: '1' }), '1')
+})

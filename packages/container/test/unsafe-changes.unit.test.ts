@@ -10,7 +10,6 @@ const desired: DesiredRelease = {
   revision: '1',
   ensembleSize: 1,
   brokers: 2,
-  minIsr: 1,
   protocol: 'SSL',
   adminSecret: '',
   storage: { zookeeper: 'small', broker: 'small' },

@@ -72,7 +72,11 @@ async function prepareBrokers(context: TaskContext, release: Release, brokers?: 
     balancedBrokers: desired.rebalanceOnScaleUp
       ? lowest(desired.brokers, current, state.brokers, state.balancedBrokers)
       : null,
-    minIsr: lowest(desired.minIsr, state.minIsr, brokers?.metadata.annotations?.['vivarium/min-isr']),
+    // With fewer than three brokers, a minimum of 2 would stop all writes during each restart.
+    minIsr:
+      desired.brokers < 3
+        ? null
+        : (state.minIsr ?? brokers?.metadata.annotations?.['vivarium/min-isr'] ?? null),
   })
 }
 

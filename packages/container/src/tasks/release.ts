@@ -24,7 +24,6 @@ const schema = z.object({
   /** The number of ZooKeeper servers, which is 0 if the release only watches an existing cluster. */
   ensembleSize: z.int(),
   brokers: z.int(),
-  minIsr: z.int(),
   protocol: z.string(),
   /** The Secret with the brokers' password. The name is empty without SASL. */
   adminSecret: z.string(),
@@ -85,7 +84,7 @@ interface State {
   brokers?: string
   /** Brokers with this id or a higher id still need a rebalance. */
   balancedBrokers?: string
-  /** The lowest default of min.insync.replicas that the brokers have had. */
+  /** The default of min.insync.replicas that a chart before 0.8 has given the brokers. */
   minIsr?: string
   /** The users, ACLs, quotas and topic settings that the chart has declared and not yet removed. */
   declared?: string

@@ -31,7 +31,8 @@ export async function render(values: object, release = 'kafka'): Promise<Documen
   return documents
 }
 
-const plainValues = { plainNames: true, clusterDomain: '' }
+/** No Job remembers the minimum that earlier versions of these manifests have set, so they go on setting it. */
+const plainValues = { plainNames: true, clusterDomain: '', broker: { config: { 'min.insync.replicas': 2 } } }
 
 const tlsValues = {
   ...plainValues,
@@ -76,7 +77,7 @@ function manifestOf(rendered: readonly Document[], introduction: readonly string
   return `${head.map(line => `# ${line}`.trimEnd()).join('\n')}\n${body.replaceAll('vivarium.streaming.', 'vivarium.')}`
 }
 
-const setByJobs = ['VIVARIUM_MIN_ISR_LIMIT', 'VIVARIUM_ENSEMBLE']
+const setByJobs = ['VIVARIUM_FORMER_MIN_ISR', 'VIVARIUM_ENSEMBLE']
 
 /** The plain manifests have no Jobs, and nothing that only works with the Jobs. */
 function servesHooks(resource: Document): boolean {

@@ -46,7 +46,7 @@ describe('small releases', { skip }, () => {
     })
     after(() => sandbox.run('kubectl delete namespace small --wait=false'))
 
-    test('the cluster grows with a new image, and keeps its records, its password and min.insync.replicas', async () => {
+    test('the cluster grows with a new image, and keeps its records and its password, and sets no minimum', async () => {
       await sandbox.run(`echo kept | ${kcat()} -P`)
       await sandbox.run('ctr --namespace k8s.io images tag docker.io/library/vivarium:{latest,next}')
       await gitOps.apply(three)
@@ -54,7 +54,7 @@ describe('small releases', { skip }, () => {
       assert.equal(await sandbox.run(`${kcat()} -C -e`), 'kept')
       assert.equal(await release.adminPassword(), password)
       await sandbox.run(
-        'kubectl exec kafka-broker-2 -- grep -x min.insync.replicas=1 /var/lib/vivarium/broker.conf',
+        `kubectl exec kafka-broker-2 -- sh -c '! grep ^min.insync.replicas /var/lib/vivarium/broker.conf'`,
       )
     })
 

@@ -1,6 +1,7 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Plan } from './plan/planned.ts'
+import { lastServerCount } from './size.ts'
 
 /**
  * Returns the ZooKeeper servers that must wait until the others are ready. After `--servers` has grown, the added
@@ -11,17 +12,12 @@ import type { Plan } from './plan/planned.ts'
  */
 export function lateServers({ processes }: Plan, dataDirectory: string): string[] {
   const servers = processes.filter(({ role }) => role === 'server')
-  const previousSize = sizeIn(servers[0]!.configFile)
+  const previousSize = lastServerCount(dataDirectory) ?? Number.POSITIVE_INFINITY
   // A server that the previous run has left out has outdated data.
   const added = servers.filter(({ name }, at) => at >= previousSize || !hasData(join(dataDirectory, name)))
   const quorum = Math.floor(servers.length / 2) + 1
   if (added.length < quorum || added.length === servers.length) return []
   return added.slice(quorum - (servers.length - added.length)).map(({ name }) => name)
-}
-
-function sizeIn(configFile: string): number {
-  if (!existsSync(configFile)) return Number.POSITIVE_INFINITY
-  return readFileSync(configFile, 'utf8').match(/^server\.\d+=/gm)?.length ?? 1
 }
 
 /** A server writes `snapshot.0` at its first start, before it has received anything. */

@@ -89,6 +89,12 @@ function hasLogRecords(address: Address, security: ClientSecurity): Promise<bool
   })
 }
 
+/** Lets these brokers get replicas again. */
+export async function undrain(address: Address, security: ClientSecurity, brokers: number[]): Promise<void> {
+  const { askRebalancer } = await import('@vivarium/jobs/internal')
+  await connected(address, security, cluster => askRebalancer(cluster, { action: 'undrain', brokers }))
+}
+
 async function connected<T>(
   { host, port }: Address,
   security: ClientSecurity,

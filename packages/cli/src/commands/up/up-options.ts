@@ -5,6 +5,7 @@ import type { Given } from '../../tool/tool.ts'
 import { webhookOption } from '../../webhook.ts'
 import type { UpOptions } from './plan/planned.ts'
 import { dataDirectoryOf, dataOption } from './running-cluster.ts'
+import type { Size } from './size.ts'
 
 /** The options of `vivarium up`, which `npm start` runs. */
 export const upSpec = {
@@ -21,8 +22,11 @@ export const upSpec = {
       about:
         'Directory with your zoo.cfg, server.properties and alerts.json. Created with the defaults if it is missing.',
     },
-    servers: { argument: '<count>', about: 'Number of ZooKeeper servers.', default: '3' },
-    brokers: { argument: '<count>', about: 'Number of brokers.', default: '3' },
+    servers: {
+      argument: '<count>',
+      about: 'Number of ZooKeeper servers. Default: as in the last run, or 3.',
+    },
+    brokers: { argument: '<count>', about: 'Number of brokers. Default: as in the last run, or 3.' },
     host: { argument: '<address>', about: 'Address on which all of them listen.', default: '127.0.0.1' },
     'zookeeper-port': { argument: '<port>', about: 'First client port of the ensemble.', default: '2181' },
     'kafka-port': { argument: '<port>', about: 'First port of the brokers.', default: '9092' },
@@ -70,7 +74,9 @@ export const upSpec = {
 
 /** The command-line options. The security mode and the users are stored in the data directory instead. */
 interface GivenUpOptions {
-  options: Omit<UpOptions, 'protection' | 'wasProtected' | 'asksForNames' | 'isFirstStart'>
+  options: Omit<UpOptions, 'protection' | 'wasProtected' | 'asksForNames' | 'isFirstStart' | keyof Size>
+  /** The numbers that the options give. */
+  size: { [K in keyof Size]: number | null }
   /** The directory of `--config`, or null. */
   configDirectory: string | null
   /** Whether to protect the cluster; null if the options do not say. */
@@ -86,7 +92,7 @@ interface GivenUpOptions {
 
 /** Reads the options, with their defaults. Throws a UsageError. */
 export function readUpOptions(given: Given<typeof upSpec>): GivenUpOptions {
-  const count = (name: 'servers' | 'brokers') => given.integer(name, { min: 1, max: 99 }) ?? 3
+  const count = (name: 'servers' | 'brokers') => given.integer(name, { min: 1, max: 99 })
   const port = (name: 'zookeeper-port' | 'kafka-port' | 'dashboard-port') =>
     given.integer(name, { min: 1, max: 63_000 }) ?? Number(upSpec.options[name].default)
   const dashboardPort = port('dashboard-port')
@@ -95,8 +101,6 @@ export function readUpOptions(given: Given<typeof upSpec>): GivenUpOptions {
   const config = given.filled('config')
   const options = {
     dataDirectory: dataDirectoryOf(given),
-    servers: count('servers'),
-    brokers: count('brokers'),
     host: given.filled('host') ?? upSpec.options.host.default,
     zookeeperPort: port('zookeeper-port'),
     kafkaPort: port('kafka-port'),
@@ -113,6 +117,7 @@ export function readUpOptions(given: Given<typeof upSpec>): GivenUpOptions {
   }
   return {
     options,
+    size: { servers: count('servers'), brokers: count('brokers') },
     configDirectory: config === null ? null : resolve(config),
     isSecure: given.has('secure') ? true : given.has('open') ? false : null,
     needsRegistry: registryPort !== null,

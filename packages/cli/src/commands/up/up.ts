@@ -23,10 +23,11 @@ import { planCluster } from './plan/cluster.ts'
 import { metricsPortDistance, type Plan, type PlannedProcess, type UpOptions } from './plan/planned.ts'
 import { peopleFile } from './plan/watchers.ts'
 import { portProblem, sparePort } from './ports.ts'
-import { isReady, type OwnAccess, stoppingProgress } from './probe.ts'
+import { isReady, type OwnAccess, stoppingProgress, undrain } from './probe.ts'
 import { chosenProtection, ownCertificates } from './protection.ts'
 import { onRequest } from './requests.ts'
 import { dataFlag } from './running-cluster.ts'
+import { brokersWithData, chosenSize, forgetLeftOutBrokers, lastBrokerCount } from './size.ts'
 import { type StopOptions, stoppedMessage } from './stopping.ts'
 import { Supervisor } from './supervisor.ts'
 import { readUpOptions, upSpec } from './up-options.ts'
@@ -37,14 +38,30 @@ const stopTimeoutMs = 60_000
 
 /** Starts a cluster, restarts crashed processes, and shuts down gracefully on Ctrl-C. */
 export const run = tool(upSpec, async (given, io, out) => {
-  const { options: chosen, configDirectory, isSecure, needsRegistry, ...delays } = readUpOptions(given)
+  const {
+    options: chosen,
+    size: givenSize,
+    configDirectory,
+    isSecure,
+    needsRegistry,
+    ...delays
+  } = readUpOptions(given)
   bypassProxy(chosen.host)
   const base = readBaseConfigs(configDirectory, text => io.stderr.write(`${text}\n`))
   await claimDirectory(chosen.dataDirectory)
   await awaitFormerRun(chosen.dataDirectory, text => io.stderr.write(`${text}\n`))
   const asksForNames = existsSync(peopleFile(chosen))
   const isFirstStart = !existsSync(join(chosen.dataDirectory, 'broker-0'))
-  const wanted = { ...chosen, asksForNames, isFirstStart, ...(await chosenProtection(chosen, isSecure)) }
+  const size = chosenSize(chosen.dataDirectory, givenSize)
+  const lastBrokers = lastBrokerCount(chosen.dataDirectory) ?? size.brokers
+  const returning = brokersWithData(chosen.dataDirectory).filter(id => id >= lastBrokers && id < size.brokers)
+  const wanted = {
+    ...chosen,
+    ...size,
+    asksForNames,
+    isFirstStart,
+    ...(await chosenProtection(chosen, isSecure)),
+  }
   const problemOf = async (options: UpOptions) => {
     const problem = await portProblem(options.host, planCluster(options, base).processes)
     return problem === null ? null : new ToolError(problem)
@@ -65,10 +82,11 @@ export const run = tool(upSpec, async (given, io, out) => {
   const plan = planCluster({ ...options, monitorPort }, base)
   const late = lateServers(plan, options.dataDirectory)
   writeFiles(plan)
+  forgetLeftOutBrokers(options.dataDirectory, size)
   if (options.protection !== null) hideFromOthers(plan, options)
   const missing = options.withDashboard && dashboardPage !== null ? missingPage(dashboardPage) : null
   if (missing !== null) io.stderr.write(`${missing}\n`)
-  return supervise(plan, options, { ...delays, late }, io, out)
+  return supervise(plan, options, { ...delays, late, returning }, io, out)
 })
 
 async function supervise(
@@ -78,7 +96,8 @@ async function supervise(
     restartDelayMs,
     readyTimeoutMs,
     late,
-  }: { restartDelayMs: number; readyTimeoutMs: number; late: string[] },
+    returning,
+  }: { restartDelayMs: number; readyTimeoutMs: number; late: string[]; returning: number[] },
   io: CommandIo,
   out: Output,
 ): Promise<number> {
@@ -166,6 +185,16 @@ async function supervise(
       if (!stop.signal.aborted) for (const name of late) await supervisor.restart(name, stopping)
     }
     background(startLate(), error => say(error.message))
+  }
+  if (returning.length > 0) {
+    // These brokers were drained before they were left out, and would otherwise stay empty.
+    const processes = plan.processes.filter(({ role }) => role === 'broker')
+    const readmit = async () => {
+      await allReady({ ...plan, processes }, access, Number.POSITIVE_INFINITY, stop.signal)
+      if (!stop.signal.aborted) await undrain(processes[0]!.address!, access.brokers, returning)
+    }
+    const fix = `Fix: run ${typed.vivarium} drain ${returning.join(' ')} --undo`
+    background(readmit(), error => say(`The added brokers may still be drained: ${error.message}. ${fix}`))
   }
   const endRequests = onRequest(options.dataDirectory, {
     restart: name => background(supervisor.restart(name, stopping), error => say(error.message)),

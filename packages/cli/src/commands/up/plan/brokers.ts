@@ -1,5 +1,6 @@
 import { relative } from 'node:path'
 import { protectedBrokerSettings } from '@vivarium/broker/protected-cluster'
+import { parseProperties } from '@vivarium/platform'
 import { ToolError } from '../../../tool/tool-error.ts'
 import { type StoredProtection, zooKeeperClientProperties } from '../protection.ts'
 import {
@@ -12,10 +13,7 @@ import {
 import { overriding } from './settings-text.ts'
 
 /** Brokers start side by side, and a topic must not get fewer replicas because it was created early. */
-const threeReplicas = {
-  'default.replication.factor': '3',
-  'min.insync.replicas': '2',
-}
+const threeReplicas = { 'default.replication.factor': '3' }
 
 /**
  * The same for the internal topics, at the first start only. They may already exist with fewer replicas at a later
@@ -26,6 +24,9 @@ const threeInternalReplicas = {
   'transaction.state.log.replication.factor': '3',
 }
 
+/** Files for a single broker set these to 1, which would leave three brokers with one copy of all commits. */
+const singleCopyKeys = [...Object.keys(threeInternalReplicas), 'transaction.state.log.min.isr']
+
 /** These brokers need no copy of their logs, which go to files anyway. */
 const logCopyKey = 'vivarium.text.log.copy.enable'
 
@@ -34,6 +35,8 @@ export function planBrokers(options: UpOptions, base: string, zookeeperConnect: 
   const { host, protection } = options
   const processes: PlannedProcess[] = []
   const files = new Map<string, string>()
+  const given = parseProperties(base, 'server.properties')
+  const singleCopies = singleCopyKeys.filter(key => options.brokers >= 3 && given.get(key)?.value === '1')
   for (let id = 0; id < options.brokers; id++) {
     const name = `broker-${id}`
     const port = options.kafkaPort + id
@@ -51,7 +54,7 @@ export function planBrokers(options: UpOptions, base: string, zookeeperConnect: 
       ...(options.brokers >= 3 && threeReplicas),
       ...(options.brokers >= 3 && options.isFirstStart && threeInternalReplicas),
     }
-    files.set(configFile, overriding(base, settings, [logCopyKey]))
+    files.set(configFile, overriding(base, settings, [logCopyKey, ...singleCopies]))
     processes.push({
       name,
       role: 'broker',
