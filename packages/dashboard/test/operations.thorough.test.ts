@@ -190,3 +190,25 @@ test('an unclean election revives one offline partition, and must name it', asyn
     () => 'the out-of-sync replica leads',
   )
 })
+
+test('a change of settings that would cost records needs a confirmation', async () => {
+  const admin = new Admin(client)
+  await admin.createTopics([{ name: 'precious', partitions: 1 }])
+  await using producer = new Producer(client)
+  await producer.send({ topic: 'precious', key: 'k', value: 'v' })
+  const settings = { 'retention.ms': '30' }
+  const [id] = client.brokers.keys()
+  for (const [request, body] of [
+    ['PATCH /topics/precious', { settings }],
+    [`PATCH /brokers/${id}`, { name: 'log.retention.ms', value: '7' }],
+    [`PATCH /brokers/${id}`, { name: 'log.cleanup.policy', value: 'compact', isClusterWide: true }],
+  ] as const)
+    assert.match((await ask<{ error: string }>('anna', request, body, 428)).error, /1 record of precious/)
+  const entries = await admin.describeConfigs({ type: 'topic', name: 'precious' })
+  assert.deepEqual(
+    entries.filter(({ isOwn }) => isOwn),
+    [],
+  )
+  await ask('anna', 'PATCH /topics/precious', { settings: { 'retention.ms': '1d' } })
+  await ask('anna', 'PATCH /topics/precious', { settings, isConfirmed: true })
+})

@@ -11,5 +11,6 @@ export {
 export { startReassignment } from './reassignment.ts'
 export { Refusal } from './refusal.ts'
 export { lackOfSpace, planFactor, planReplication } from './replication.ts'
+export { describeLoss } from './retention-change.ts'
 export { rebalanceState, surveyBrokers } from './targets.ts'
 export { truncateTopics } from './truncation.ts'

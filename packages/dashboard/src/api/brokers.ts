@@ -53,5 +53,7 @@ export const brokerConfigChange = z.strictObject({
   value: z.string().max(100_000).nullable(),
   /** Changes the default of all brokers instead. */
   isClusterWide: z.boolean().default(false),
+  /** Whether the user accepts that the change deletes or compacts existing records. */
+  isConfirmed: z.boolean().optional(),
 })
 export type BrokerConfigChange = z.output<typeof brokerConfigChange>

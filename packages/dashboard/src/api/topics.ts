@@ -120,6 +120,8 @@ export const topicChange = z.strictObject({
   partitions: z.number().int().min(1).max(10_000).optional(),
   /** null removes the topic's own value. */
   settings: settings.optional(),
+  /** Whether the user accepts that the change deletes or compacts existing records. */
+  isConfirmed: z.boolean().optional(),
 })
 export type TopicChange = z.output<typeof topicChange>
 

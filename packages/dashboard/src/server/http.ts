@@ -10,7 +10,7 @@ import type { Context } from 'hono'
 import { validator } from 'hono/validator'
 import type { z } from 'zod'
 
-type Status = 400 | 403 | 404 | 409 | 500 | 502 | 503
+type Status = 400 | 403 | 404 | 409 | 428 | 500 | 502 | 503
 
 /** A request that cannot be carried out, with a reason that users understand. */
 export class RequestError extends Error {

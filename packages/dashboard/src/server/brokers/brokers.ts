@@ -1,6 +1,7 @@
 import { Admin, type Cluster, type ConfigSource, KafkaError, type LogDirectory } from '@vivarium/kafka-client'
 import { plainConfigs } from '@vivarium/platform/internal/base'
 import type { BrokerConfig, BrokerConfigChange, BrokerDetails } from '../../api/brokers.ts'
+import { alterConfirmed } from '../confirmed-configs.ts'
 import { RequestError } from '../http.ts'
 import type { Topics } from '../topics/topics.ts'
 import { pingBrokers } from './broker-pings.ts'
@@ -27,7 +28,7 @@ export class Brokers {
   /** Returns whether the brokers reveal the new value, which they do not with passwords and keys. */
   async configure(
     id: number,
-    { name, value, isClusterWide }: BrokerConfigChange,
+    { name, value, isClusterWide, isConfirmed }: BrokerConfigChange,
   ): Promise<{ isPublic: boolean }> {
     await this.#cluster.refresh([])
     if (!this.#cluster.brokers.has(id)) throw new RequestError(404, `there is no broker ${id}, or it is down`)
@@ -37,9 +38,11 @@ export class Brokers {
     // check per-listener settings, because a broker may list such a setting only after it has been set.
     if (known === undefined && value !== null && !name.startsWith('listener.name.'))
       throw new RequestError(400, `broker ${id} has no configuration ${name}`)
-    await this.#admin.alterConfigs(
+    await alterConfirmed(
+      this.#cluster,
       isClusterWide ? { ...broker, name: '' } : broker,
       plainConfigs({ [name]: value }),
+      { isConfirmed },
     )
     return { isPublic: known?.isSecret === false }
   }

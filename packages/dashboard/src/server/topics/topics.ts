@@ -15,6 +15,7 @@ import type {
   TopicRow,
 } from '../../api/topics.ts'
 import type { HotKeys } from '../../api/usage.ts'
+import { alterConfirmed } from '../confirmed-configs.ts'
 import type { MaskRule } from '../users/masks.ts'
 import { ConfigReader } from './config-reader.ts'
 import { listDeletedTopics, undeleteTopic } from './deleted-topics.ts'
@@ -160,8 +161,8 @@ export class Topics {
     this.#changed()
   }
 
-  async change(name: string, { partitions, settings = {} }: TopicChange): Promise<void> {
-    await this.#admin.alterConfigs({ type: 'topic', name }, plainConfigs(settings))
+  async change(name: string, { partitions, settings = {}, isConfirmed }: TopicChange): Promise<void> {
+    await alterConfirmed(this.#cluster, { type: 'topic', name }, plainConfigs(settings), { isConfirmed })
     if (partitions !== undefined) await this.#admin.createPartitions(name, partitions)
     this.#changed()
   }

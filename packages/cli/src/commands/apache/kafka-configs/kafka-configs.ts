@@ -18,6 +18,7 @@ import {
 } from '../../../kafka-tools/client-properties.ts'
 import { metadataOf } from '../../../kafka-tools/cluster.ts'
 import { readableValue } from '../../../kafka-tools/config-values.ts'
+import { confirmLoss } from '../../../kafka-tools/confirm-loss.ts'
 import { partitionsOf } from '../../../kafka-tools/offsets.ts'
 import { unlessUnavailable } from '../../../kafka-tools/partial-lists.ts'
 import { type CommonOption, mootOption, type Options, UsageError } from '../../../tool/options.ts'
@@ -84,7 +85,7 @@ const spec = {
   ],
 } as const
 
-type Name = keyof typeof spec.options
+type Name = keyof typeof spec.options | 'yes'
 type Given = Options<Name | CommonOption>
 
 /**
@@ -104,9 +105,9 @@ const ownerTypes = {
 } as const
 
 /** Apache's kafka-configs, for topics, brokers, their loggers, and groups. */
-export const run = tool<Name>(
+export const run = tool<keyof typeof spec.options>(
   spec,
-  async (options, io, out) => {
+  async (options: Given, io, out) => {
     const action = options.action(['describe', 'alter'])
     checkEntityOptions(options)
     if (options.has('zookeeper')) return throughZooKeeper(options, action, out)
@@ -119,8 +120,13 @@ export const run = tool<Name>(
       // Fails for a topic that does not exist, before any other topic is changed.
       if (topics.length > 1) await partitionsOf(cluster, topics)
       if (entities !== null) {
-        if (changes === null) await describe(cluster, entities, options, out)
-        else for (const entity of entities) await alter(cluster, entity, changes, out)
+        if (changes === null) return describe(cluster, entities, options, out)
+        if (io.isShortName) {
+          const owners = entities.map(({ type, name }) => ({ type: ownerTypes[type], name: name! }))
+          const needsAnswer = !options.has('yes')
+          await confirmLoss(cluster, { owners, changes: valuesOf(changes) }, { needsAnswer }, io)
+        }
+        for (const entity of entities) await alter(cluster, entity, changes, out)
       } else if (changes === null) await describeClients(cluster, clients!, out)
       else await alterClients(cluster, clients!, changes, out)
     })
@@ -368,6 +374,10 @@ function isOfBrokers(type: Entity['type']): boolean {
   return type === 'brokers' || type === 'broker-loggers'
 }
 
+function valuesOf({ added, deleted }: Changes): Record<string, string | null> {
+  return Object.fromEntries([...added, ...deleted.map(key => [key, null] as const)])
+}
+
 async function alter(cluster: Cluster, entity: Entity, changes: Changes, out: Output): Promise<void> {
   const name = entity.name!
   const owner = { type: ownerTypes[entity.type], name }
@@ -375,8 +385,7 @@ async function alter(cluster: Cluster, entity: Entity, changes: Changes, out: Ou
   const unset = changes.deleted.filter(key => !present.some(config => config.name === key && config.isOwn))
   if (entity.type !== 'broker-loggers' && unset.length > 0)
     throw new UsageError(`Invalid config(s): ${unset.join(',')}`)
-  const deletions = changes.deleted.map(key => [key, null] as const)
-  await new Admin(cluster).alterConfigs(owner, Object.fromEntries([...changes.added, ...deletions]))
+  await new Admin(cluster).alterConfigs(owner, valuesOf(changes))
   const what =
     name === ''
       ? 'default config for brokers in the cluster'

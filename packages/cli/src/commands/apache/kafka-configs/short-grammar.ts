@@ -1,4 +1,5 @@
 import { withoutUnits } from '../../../kafka-tools/config-values.ts'
+import { yesOption } from '../../../kafka-tools/confirm-loss.ts'
 import type { Options, ShortSpec } from '../../../tool/options.ts'
 
 export const short: ShortSpec = {
@@ -14,6 +15,7 @@ export const short: ShortSpec = {
     topic: { isRepeatable: true },
     'add-config': { short: 'c', synonyms: ['set', 'config'], isRepeatable: true },
     'delete-config': { synonyms: ['unset'], about: 'Configs to reset to their defaults.' },
+    ...yesOption,
   },
   everydayOptions: [
     'bootstrap-server',

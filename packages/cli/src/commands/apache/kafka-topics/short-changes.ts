@@ -5,6 +5,7 @@ import { counted } from '@vivarium/platform/internal/base'
 import type { CommandIo } from '../../../io.ts'
 import { metadataOf } from '../../../kafka-tools/cluster.ts'
 import { readableValue } from '../../../kafka-tools/config-values.ts'
+import { confirmLoss } from '../../../kafka-tools/confirm-loss.ts'
 import { addPartitions } from '../../../kafka-tools/topics-by-broker.ts'
 import { dryRunNotice } from '../../../tool/conventions.ts'
 import type { Output } from '../../../tool/output.ts'
@@ -21,6 +22,8 @@ interface Alteration {
   assignment: Replicas | null
   throttle: number | null
   isDryRun: boolean
+  /** Whether the user has agreed in advance to lose records. */
+  isConfirmed: boolean
 }
 
 /** Alters topics. Everything that can be checked in advance is checked before the first change. */
@@ -40,6 +43,14 @@ export async function alterTopics(
     )
   if (configs.size > 0) await checkConfigs(cluster, names, change)
   const moves = replicationFactor > 0 ? await planMoves(cluster, names, change, out) : []
+  const values = Object.fromEntries(configs)
+  const owners = names.map(name => ({ type: 'topic', name }) as const)
+  await confirmLoss(
+    cluster,
+    { owners, changes: values },
+    { needsAnswer: !isDryRun && !change.isConfirmed },
+    io,
+  )
   const report = (name: string, data: object, text: string) => {
     if (isDryRun) return out.result({ name, ...data, isDryRun }, `Would alter topic ${name}: ${text}.\n`)
     out.result({ updated: name, ...data }, '')
@@ -47,7 +58,6 @@ export async function alterTopics(
   }
 
   if (configs.size > 0) {
-    const values = Object.fromEntries(configs)
     const texts = [...configs].map(([key, value]) =>
       value === null ? `default ${key}` : `${key}=${readableValue(key, value)}`,
     )

@@ -1,4 +1,5 @@
 import { withoutUnits } from '../../../kafka-tools/config-values.ts'
+import { yesOption } from '../../../kafka-tools/confirm-loss.ts'
 import { takesRate } from '../../../tool/conventions.ts'
 import { type ShortSpec, UsageError } from '../../../tool/options.ts'
 import { listByDefault } from '../../../tool/short-name.ts'
@@ -39,6 +40,7 @@ export const short: ShortSpec = {
     truncate: { about: 'Delete all records, and keep the topic.' },
     wide: { synonyms: ['size'], about: 'List records and sizes, also outside a terminal.' },
     throttle: { ...takesRate, about: 'Limit the copying for a higher replication factor.' },
+    ...yesOption,
   },
   everydayOptions: [
     'bootstrap-server',

@@ -3,6 +3,7 @@ import type { BrokerConfig, BrokerDetails } from '../../../api/brokers.ts'
 import { api, ask } from '../../client.ts'
 import { Dialog, DialogButton } from '../../components/dialog.tsx'
 import { Checkbox, TextField } from '../../components/inputs.tsx'
+import { useLossWarning } from '../../components/loss-warning.ts'
 import { Empty } from '../../components/page.tsx'
 import { SearchBox } from '../../components/search-box.tsx'
 import { SettingsTable } from '../../components/settings-table.tsx'
@@ -58,17 +59,20 @@ function ChangeConfig({ id, config }: { id: number; config: BrokerConfig }) {
   const isChanged = value !== (current ?? '') || isClusterWide !== (source === 'cluster')
   const isReady = isChanged && (!isSecret || value !== '')
   const scope = isClusterWide ? 'all brokers' : `broker-${id}`
+  const warning = useLossWarning(`${scope} ${value}`)
   return (
     <Dialog
       title={name}
-      action="Save"
+      {...warning.dialog}
       isReady={isReady}
       run={async () => {
-        await ask(
-          api.brokers[':id'].$patch({
-            param: { id: String(id) },
-            json: { name, value: value === '' ? null : value, isClusterWide },
-          }),
+        await warning.save(isConfirmed =>
+          ask(
+            api.brokers[':id'].$patch({
+              param: { id: String(id) },
+              json: { name, value: value === '' ? null : value, isClusterWide, isConfirmed },
+            }),
+          ),
         )
         return value === '' ? `Removed the dynamic ${name} of ${scope}` : `Changed ${name} for ${scope}`
       }}

@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import type { TopicDetails, TopicSetting } from '../../../api/topics.ts'
 import { api, ask } from '../../client.ts'
 import { Dialog, Field } from '../../components/dialog.tsx'
+import { useLossWarning } from '../../components/loss-warning.ts'
 import { count, counted } from '../../format.ts'
 import { go, href } from '../../location.ts'
 
@@ -156,12 +157,20 @@ export function AddPartitions({ topic }: { topic: TopicDetails }) {
 export function ChangeSetting({ topic, setting }: { topic: string; setting: TopicSetting }) {
   const { name, about, isOwn } = setting
   const [value, setValue] = useState(setting.value ?? '')
+  const warning = useLossWarning(value)
   const change = (to: string | null) =>
-    ask(api.topics[':name'].$patch({ param: { name: topic }, json: { settings: { [name]: to } } }))
+    warning.save(isConfirmed =>
+      ask(
+        api.topics[':name'].$patch({
+          param: { name: topic },
+          json: { settings: { [name]: to }, isConfirmed },
+        }),
+      ),
+    )
   return (
     <Dialog
       title={name}
-      action="Save"
+      {...warning.dialog}
       isReady={value !== (setting.value ?? '')}
       run={async () => {
         await change(value === '' ? null : value)
