@@ -3,6 +3,7 @@ import * as brokerExtensions from './broker-extensions.ts'
 import * as extensions from './extensions.ts'
 import * as messages from './messages/index.ts'
 import * as mirrorExtensions from './mirror-extensions.ts'
+import * as queueExtensions from './queue-extensions.ts'
 import type { Api } from './schema.ts'
 
 /** All requests of Apache Kafka by API key. */
@@ -18,6 +19,7 @@ const ownApis: readonly Api[] = Object.values({
   ...brokerExtensions,
   ...backupExtensions,
   ...mirrorExtensions,
+  ...queueExtensions,
 })
 
 /** Also finds the requests that only Vivarium's brokers serve. */

@@ -38,6 +38,7 @@ export {
   mirrorOffsets,
   mirrorRecords,
 } from './mirror-extensions.ts'
+export { describeShareJobs, skipShareJob } from './queue-extensions.ts'
 export { writeInt64 } from './record-batch/batch.ts'
 export { headerAt, sealBatch } from './record-batch/header.ts'
 export { retiredProducerIds } from './retired-producers.ts'

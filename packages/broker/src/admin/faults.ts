@@ -77,7 +77,7 @@ const faults: readonly {
         offset === null ? [] : [{ group: id.groupId, topic, partition: id.partition, offset }],
       ),
     describe: ({ group, topic, partition, offset }) =>
-      `Share group ${group} keeps retrying offset ${offset} of ${topic}-${partition}. Fix its workers, or give it a dead letter queue or a share.delivery.count.limit.`,
+      `Share group ${group} keeps retrying offset ${offset} of ${topic}-${partition}. Fix its workers, or move the job aside with vivarium queues move-job.`,
   },
   {
     metric: 'vivarium_background_task_failed',

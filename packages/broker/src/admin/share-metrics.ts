@@ -13,7 +13,7 @@ export const shareMetrics: readonly ShareMetric[] = [
   deadLetters('deadletterqueuerecordcount_count', 'Records that were written to the dead-letter topic of a share group.', counts => counts.records),
   deadLetters('deadletterqueuetotalproducerequests_total', 'Writes to the dead-letter topic of a share group.', counts => counts.writes),
   deadLetters('deadletterqueuefailedproducerequests_total', 'Failed writes to the dead-letter topic of a share group.', counts => counts.failedWrites),
-  eachPartition('inflightmessagecount', 'In-flight records of a share partition, from its start offset to the last delivered record.', p => p.inFlight.records),
+  eachPartition('inflightmessagecount', 'Unfinished records of a share partition, up to the last delivered record.', p => p.inFlight.records),
   eachPartition('inflightbatchcount', 'In-flight batches of a share partition: runs of consecutive records with the same state.', p => p.inFlight.batches),
   { ...eachPartition('acquisitionlocktimeout_total', 'Records whose acquisition lock expired before a member acknowledged them.', p => p.lockTimeouts), alias: 'kafka_server_sharepartitionmetrics_acquisitionlocktimeoutpersec', kind: 'counter' },
   {

@@ -7,7 +7,7 @@ import { withFewRepeats } from '../requests/repeated-items.ts'
 
 export const permission: Permission = { listed: eachId('Describe Group', 'groupId', ['groups', 'groups']) }
 
-/** One bit for each operation on a group. Without an authorizer all are allowed. */
+/** The bits of Read, Delete and Describe, which are the operations on a group that Kafka 3.9 reports. */
 const groupOperations = 0b1_0100_1000
 
 /**
@@ -19,7 +19,7 @@ const groupOperations = 0b1_0100_1000
 export default handler(
   describeGroups,
   [0, 6],
-  async (request, { apiVersion }, broker) => ({
+  async (request, { apiVersion, client }, broker) => ({
     groups: await describeAll(
       broker,
       { api: describeGroups, apiVersion, field: 'groups' },
@@ -27,7 +27,7 @@ export default handler(
       groupId => {
         const operations =
           apiVersion >= 3 && request.includeAuthorizedOperations
-            ? { authorizedOperations: groupOperations }
+            ? { authorizedOperations: client.operations('Group', groupId) & groupOperations }
             : {}
         const group = broker.groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)
         const none = {

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorCode } from '@vivarium/kafka-protocol'
 import {
-  type AcquireLimits,
   acknowledgeType,
   type Change,
   Deliveries,
   type ReadBatch,
 } from '../../src/groups/share/delivery/deliveries.ts'
+import type { AcquireLimits } from '../../src/groups/share/delivery/portion.ts'
 import { recordState, type StateBatch } from '../../src/groups/share/state/share-progress.ts'
 
 // The rules by which members of a share group get the records of one partition (KIP-932).
@@ -231,4 +231,65 @@ test('the delivery count saturates, and a record that keeps failing is delivered
   assert.deepEqual(all.expire(100), [{ ...stored, lastOffset: 0 }])
   assert.deepEqual(take(all, 'a', log([0, 1])), ['1–1×32767'])
   assert.deepEqual([all.start, all.nextTimeoutMs], [0, 100])
+})
+
+test('a kept record holds up no others, and the records behind it cost no memory', () => {
+  const all = deliveries(0, [], Infinity, 10)
+  take(all, 'a', log([0, 0]))
+  for (let offset = 1; offset < 30_000; offset += 3) {
+    const batches = [...log([offset, offset + 1]), { first: offset + 2, last: offset + 2, isWanted: false }]
+    assert.equal(take(all, 'b', batches).length, 1)
+    acknowledge(all, 'b', offset, offset, reject)
+    acknowledge(all, 'b', offset + 1, offset + 1, release)
+    take(all, 'b', batches)
+    acknowledge(all, 'b', offset + 1, offset + 1, accept)
+  }
+  assert.deepEqual([all.start, all.end, all.unfinishedCount, all.runCount], [0, 30_001, 1, 2])
+  assert.equal(all.takeGaps().length, 10_000)
+  assert.equal(all.hasUnstoredGaps, false)
+})
+
+test('an acknowledgement makes room only once it is stored', () => {
+  const all = deliveries(0, [], Infinity, 10)
+  take(all, 'a', log([0, 9]))
+  const change = all.acknowledge('a', [{ first: 1, last: 9, type: accept }], 200) as Change
+  assert.equal(all.nextOffset, null)
+  all.settle(change, true, 0)
+  assert.deepEqual(take(all, 'a', log([10, 18], [19, 20])), ['10–18×1'])
+})
+
+test('transaction markers behind failing records do not count as work', () => {
+  const all = deliveries(0, [], Infinity)
+  take(all, 'a', [...log([0, 2]), { first: 3, last: 3, isWanted: false }])
+  assert.equal(all.workedEnd, 0)
+  acknowledge(all, 'a', 1, 1, accept)
+  assert.equal(all.workedEnd, 2)
+})
+
+test('an operator can skip a record that a member holds, and the member’s other acknowledgements still count', () => {
+  const all = deliveries(0, [], Infinity)
+  take(all, 'a', log([0, 4]))
+  const change = all.skip(2) as Change
+  assert.equal(all.skip(2), 'changing')
+  assert.deepEqual(all.settle(change, true, 0), [])
+  assert.equal(
+    all.acknowledge('b', [{ first: 2, last: 2, type: accept }], 200),
+    errorCode.INVALID_RECORD_STATE,
+  )
+  acknowledge(all, 'a', 1, 3, release)
+  assert.deepEqual(take(all, 'b', log([0, 4])), ['1–1×2', '3–3×2'])
+  assert.deepEqual([all.skip(2), all.skip(5)], ['finished', 'undelivered'])
+})
+
+test('nobody gets a record while it is being skipped, and it returns if the skip fails', () => {
+  const all = deliveries(0, [], Infinity)
+  take(all, 'a', log([0, 0]))
+  acknowledge(all, 'a', 0, 0, release)
+  const change = all.skip(0) as Change
+  assert.equal(all.nextOffset, 1)
+  all.settle(change, false, 0)
+  assert.deepEqual(take(all, 'a', log([0, 0])), ['0–0×2'])
+  all.settle(all.skip(0) as Change, false, 0)
+  acknowledge(all, 'a', 0, 0, accept)
+  assert.equal(all.start, 1)
 })

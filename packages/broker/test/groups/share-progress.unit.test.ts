@@ -29,14 +29,25 @@ test('newer states replace older ones, in any order of arrival', () => {
     batch(0, 4, available),
     batch(5, 6, accepted),
     batch(7, 9, available),
-    batch(10, 12, available, 2),
-    batch(13, 13, accepted),
-    batch(14, 20, archived),
+    batch(10, 11, available, 2),
+    batch(12, 20, archived),
   ]
   assert.deepEqual(merged(before, after, 0), both)
   assert.deepEqual(merged(after, before, 0), both)
   assert.deepEqual(merged(both, after, 0), both)
   assert.deepEqual(merged(before, after, 6), [batch(6, 6, accepted), ...both.slice(2)])
+})
+
+test('finished batches are joined under their highest delivery count, and no late write revives them', () => {
+  let stored: readonly StateBatch[] = [batch(0, 0, available, 9)]
+  for (let offset = 1; offset <= 1_000; offset++)
+    stored = merged(
+      stored,
+      [batch(offset, offset, offset % 2 === 0 ? accepted : archived, 1 + (offset % 3))],
+      0,
+    )
+  assert.deepEqual(stored, [batch(0, 0, available, 9), batch(1, 1_000, archived, 3)])
+  assert.deepEqual(merged(stored, [batch(5, 5, available, 4)], 0), stored)
 })
 
 const id = { groupId: 'workers', topicId: 'AAAAAAAAAAAAAAAAAAAAAQ', partition: 3 }

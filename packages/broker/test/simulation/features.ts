@@ -16,6 +16,7 @@ function usualFeaturesOf(seed: number) {
     hasTiers: seed % 5 === 4,
     hasTransactions: seed % 4 === 1,
     hasJobs: seed % 4 === 2,
+    keepsJobs: seed % 8 === 6,
     hasReaders: seed % 4 === 3 || seed % 8 === 0,
     hasOperator: seed % 11 < 6,
     hasQuietDays: seed % 19 < 4,

@@ -6,6 +6,7 @@ import {
   shareGroupHeartbeat,
 } from '@vivarium/kafka-protocol'
 import { during, type SimulatedCluster } from '../../../test-support/src/simulation/cluster.ts'
+import { findJobs } from '../../src/extensions/queues/find-jobs.ts'
 import type { SharePartition } from '../../src/groups/share/delivery/share-partition.ts'
 import { ClusterClient } from './client.ts'
 import { recordsOf } from './replicas.ts'
@@ -19,12 +20,22 @@ const accept = 1
 const release = 2
 
 /** Settings that expire locks quickly and make the state of share groups change its form often. */
-export const shareLimits = {
+export const shareTimes = {
   'group.share.record.lock.duration.ms': lockMs,
   'group.share.min.record.lock.duration.ms': lockMs,
-  'group.share.delivery.count.limit': maxDeliveries,
   'share.coordinator.state.topic.num.partitions': 1,
   'share.coordinator.snapshot.update.records.per.snapshot': 5,
+}
+
+export const shareLimits = { ...shareTimes, 'group.share.delivery.count.limit': maxDeliveries }
+
+/** Without a delivery limit, which is the default, a few jobs never succeed. */
+function keepsJobs({ brokers }: SimulatedCluster): boolean {
+  return !('group.share.delivery.count.limit' in brokers[0]!.settings)
+}
+
+function neverSucceeds(cluster: SimulatedCluster, offset: number): boolean {
+  return offset % 50 === 7 && keepsJobs(cluster)
 }
 
 interface Term {
@@ -237,7 +248,8 @@ class Worker extends ClusterClient {
     if (!this.isDiligent) await this.pause(chance.happens(0.1) ? chance.between(lockMs, 3 * lockMs) : 1)
     for (const job of taken) {
       const mood = this.isDiligent ? 0 : chance.below(10)
-      if (mood < 8) await this.#acknowledge(leader.id, job, mood < 7 ? accept : release)
+      const succeeds = mood < 7 && !neverSucceeds(this.cluster, job.offset)
+      if (mood < 8) await this.#acknowledge(leader.id, job, succeeds ? accept : release)
     }
   }
 
@@ -294,6 +306,10 @@ class Worker extends ClusterClient {
   }
 }
 
+function offsetOf(key: string): number {
+  return Number(key.split('-')[1])
+}
+
 /** Three workers that share the records of a topic, running from the start. */
 export class Jobs {
   readonly #cluster: SimulatedCluster
@@ -329,14 +345,17 @@ export class Jobs {
       const { start, records } = await recordsOf(this.#cluster, topic, partition)
       const seen = [...this.#ledger.jobs.keys()].filter(key => key.startsWith(`${partition}-`))
       // The group begins with the records that arrive after its first worker.
-      const first = added.includes(partition) ? -1 : Math.min(...seen.map(key => Number(key.split('-')[1])))
+      const first = added.includes(partition) ? -1 : Math.min(...seen.map(offsetOf))
       for (const offset of records.keys())
         if (offset >= Math.max(start, mayBeDeletedBefore) && offset > first)
           missing.add(`${partition}-${offset}`)
     }
+    const kept = [...missing].filter(key => neverSucceeds(this.#cluster, offsetOf(key)))
     const isDone = (key: string) => {
       const job = this.#ledger.jobs.get(key)
       if (job === undefined) return false
+      if (keepsJobs(this.#cluster))
+        return job.acceptors.size > 0 || neverSucceeds(this.#cluster, offsetOf(key))
       return job.acceptors.size > 0 || job.deliveryCount >= maxDeliveries / 2
     }
     const endMs = world.nowMs + 60_000
@@ -350,6 +369,35 @@ export class Jobs {
       )
     for (const worker of this.#workers) worker.stop()
     await during(world, 'the workers have ended', this.#work)
-    return [...this.#ledger.problems, ...(await unfencedWrites(this.#cluster))]
+    const misreported = keepsJobs(this.#cluster) ? await this.#misreported(partitions, new Set(kept)) : []
+    return [...this.#ledger.problems, ...misreported, ...(await unfencedWrites(this.#cluster))]
+  }
+
+  /** Compares the unfinished jobs that the leaders report with the ledger. */
+  async #misreported(partitions: readonly number[], kept: ReadonlySet<string>): Promise<string[]> {
+    const problems: string[] = []
+    for (const partition of partitions) {
+      const { broker } =
+        this.#cluster.brokers.find(host => host.broker?.replicas.partition(topic, partition)?.isSureLeader) ??
+        {}
+      if (broker == null) continue
+      const found = await during(
+        this.#cluster.world,
+        'the jobs are known',
+        findJobs(broker, groupId, { topic, partition }),
+      )
+      if (typeof found === 'number') continue
+      const ranges = found.deliveries.unfinished()
+      for (const [key, { acceptedMs }] of this.#ledger.jobs) {
+        const offset = offsetOf(key)
+        if (key !== `${partition}-${offset}` || offset < found.partition.log.logStartOffset) continue
+        const isUnfinished =
+          offset >= found.deliveries.end ||
+          ranges.some(range => range.firstOffset <= offset && offset <= range.lastOffset)
+        if (isUnfinished ? Number.isFinite(acceptedMs) : kept.has(key))
+          problems.push(`job ${key} is wrongly reported as ${isUnfinished ? 'unfinished' : 'finished'}`)
+      }
+    }
+    return problems
   }
 }

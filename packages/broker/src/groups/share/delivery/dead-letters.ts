@@ -44,6 +44,12 @@ interface Source {
   readonly isCurrent: boolean
 }
 
+/** The response to an operator's request. */
+export interface Outcome {
+  readonly errorCode: number
+  readonly errorMessage?: string
+}
+
 export interface DeadLetterSettings {
   readonly topic: string
   /**
@@ -126,6 +132,35 @@ export class DeadLetterWriter {
     }
   }
 
+  /**
+   * Writes one record to a topic that an operator has chosen. The operator waits for the outcome, so nothing is
+   * retried, and the dead letter is a whole copy or is not written.
+   */
+  async copy(
+    from: Source,
+    { offset, deliveryCount }: { offset: number; deliveryCount: number },
+    topic: string,
+  ): Promise<Outcome> {
+    const { settings, configs, metadata } = this.#broker
+    const refusal = (errorMessage: string) => ({ errorCode: errorCode.INVALID_REQUEST, errorMessage })
+    if (metadata.topic(topic) === null) return { errorCode: errorCode.UNKNOWN_TOPIC_OR_PARTITION }
+    if (topic === from.partition.topic || topic.startsWith('__'))
+      return refusal(
+        `${topic} cannot take the dead letters of ${from.partition.topic}. Choose another topic.`,
+      )
+    await configs.loadTopic(topic)
+    if (isCompacted(settings.values, configs.topicTexts(topic).get('cleanup.policy')))
+      return refusal(`${topic} is compacted, and would lose dead letters. Choose another topic.`)
+    const original = await this.#find(from, offset)
+    if (original === null)
+      return refusal('Its record cannot be read at the moment. Try again later, or drop the job.')
+    const headers = headersOf(from, offset, deliveryCount, 'Offset moved aside by an operator.')
+    const code = await this.#send(from, topic, [this.#copy(original, headers)])
+    if (code === errorCode.NONE) return { errorCode: code }
+    const fix = code === errorCode.MESSAGE_TOO_LARGE ? ' Raise its max.message.bytes.' : ''
+    return { errorCode: code, errorMessage: `${topic} did not take the dead letter.${fix}` }
+  }
+
   #drop({ id, partition }: Source, first: number, last: number): void {
     const { metrics, clock } = this.#broker
     metrics.shareGroups.addDropped({ ...id, topic: partition.topic }, 'dead_letter_failed', last - first + 1)
@@ -176,7 +211,7 @@ export class DeadLetterWriter {
     for (const range of letters)
       for (let offset = range.first; offset <= range.last; offset++) {
         const original = copies ? await this.#find(from, offset) : null
-        const headers = headersOf(from, range, offset)
+        const headers = headersOf(from, offset, range.deliveryCount, reasonOf(range))
         const copy = original === null ? this.#empty(headers) : this.#copy(original, headers)
         const key = needsKeys ? Buffer.from(`${from}:${offset}`) : null
         const keyed = { ...copy, key: copy.key ?? key }
@@ -264,11 +299,16 @@ export class DeadLetterWriter {
   }
 }
 
+function reasonOf({ isRejected }: DeadLetters): string {
+  return isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.'
+}
+
 /** The headers that Apache's brokers write, all as strings. */
 function headersOf(
   { id, partition }: Source,
-  { deliveryCount, isRejected }: DeadLetters,
   offset: number,
+  deliveryCount: number,
+  message: string,
 ): RecordHeader[] {
   const texts = {
     topic: partition.topic,
@@ -276,7 +316,7 @@ function headersOf(
     offset,
     group: id.groupId,
     'delivery.count': deliveryCount,
-    message: isRejected ? 'Offset rejected by client.' : 'Offset delivery count exceeded the threshold.',
+    message,
   }
   return Object.entries(texts).map(([name, text]) => ({
     key: `__dlq.errors.${name}`,

@@ -20,7 +20,11 @@ export interface SharePartitionId {
  */
 export const recordState = { available: 0, acquired: 1, accepted: 2, archiving: 3, archived: 4 } as const
 
-/** Consecutive records with the same state and delivery count. */
+export function isFinished(state: number): boolean {
+  return state === recordState.accepted || state === recordState.archived
+}
+
+/** Consecutive records with the same state and delivery count, or consecutive finished records. */
 export interface StateBatch {
   readonly firstOffset: number
   readonly lastOffset: number
@@ -65,11 +69,14 @@ export function progressAfter(before: ShareProgress, change: ProgressChange): Sh
 }
 
 /**
- * Combines two lists of state batches. Where both lists cover a record, the state with the higher delivery
- * count wins. If the counts are equal, a terminal state wins. A late or duplicate write therefore does no
- * harm.
+ * Combines two lists of state batches. Where both lists cover a record, a finished state wins, and otherwise
+ * the state with the higher delivery count. A late or duplicate write therefore does no harm.
  *
  *     0–9 available, 1 delivery    +    5–6 accepted, 1 delivery    =    0–4 available, 5–6 accepted, 7–9 available
+ *
+ * Adjacent finished batches become one, so the size of the result depends only on the unfinished records. That
+ * batch has the highest of their delivery counts, because Apache's coordinators and those of Vivarium 0.7 let
+ * a higher count win even over a finished state.
  */
 export function merged(
   a: readonly StateBatch[],
@@ -95,12 +102,30 @@ export function merged(
     const { deliveryState, deliveryCount } = holding.reduce((best, batch) =>
       isLater(batch, best) ? batch : best,
     )
-    push(result, { firstOffset, lastOffset, deliveryState, deliveryCount })
+    pushJoiningFinished(result, { firstOffset, lastOffset, deliveryState, deliveryCount })
     offset = lastOffset + 1
   }
 }
 
+function pushJoiningFinished(list: StateBatch[], next: StateBatch): void {
+  const last = list.at(-1)
+  const joins =
+    last !== undefined &&
+    last.lastOffset + 1 === next.firstOffset &&
+    isFinished(last.deliveryState) &&
+    isFinished(next.deliveryState)
+  if (joins)
+    list[list.length - 1] = {
+      firstOffset: last.firstOffset,
+      lastOffset: next.lastOffset,
+      deliveryState: Math.max(last.deliveryState, next.deliveryState),
+      deliveryCount: Math.max(last.deliveryCount, next.deliveryCount),
+    }
+  else push(list, next)
+}
+
 function isLater(a: StateBatch, b: StateBatch): boolean {
+  if (isFinished(a.deliveryState) !== isFinished(b.deliveryState)) return isFinished(a.deliveryState)
   if (a.deliveryCount !== b.deliveryCount) return a.deliveryCount > b.deliveryCount
   return a.deliveryState > b.deliveryState
 }
