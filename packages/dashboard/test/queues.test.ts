@@ -36,7 +36,9 @@ test('the dashboard shows the progress of a share group, and can reset it', asyn
     break
   }
   const back = { topic: 'mails', to: 'earliest', at: 0, isPreview: false } as const
-  assert.deepEqual(await groups.reset('postmen', back), [{ topic: 'mails', partition: 0, from: 1, to: 0 }])
+  assert.deepEqual(await groups.reset('postmen', back), [
+    { topic: 'mails', partition: 0, from: 1, to: 0, jobs: { dropped: 0, repeated: 1, isExact: true } },
+  ])
   for await (const { value, deliveries } of queue) {
     assert.deepEqual([`${value}`, deliveries], ['a', 1])
     break
@@ -60,4 +62,42 @@ test('the page shows who waits for the jobs of a partition', async () => {
   )
   await queue.close()
   await working
+})
+
+test('the page names the job that fails, and finds the dead letters that workers have written', async () => {
+  await using servers = await startCluster()
+  for (const name of ['mails', 'attic', 'dlq.others']) await servers.createTopic(name)
+  await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers, logger: false })
+  await using producer = new Producer(cluster)
+  await producer.send(Array.from({ length: 30 }, (_, n) => ({ topic: 'mails', value: `${n}` })))
+  await producer.send({ topic: 'dlq.others', value: 'x', headers: [['__dlq.errors.group', 'others']] })
+  await using queue = new JobQueue(cluster, { groupId: 'postmen', topics: ['mails'] })
+  const hanging = Promise.withResolvers<void>()
+  void queue.eachJob(
+    async ({ offset, deliveries, reject }) => {
+      if (offset === 2) reject()
+      if (offset !== 7) return
+      if (deliveries === 1) throw new Error('a bad job')
+      await hanging.promise
+    },
+    { deadLetters: 'attic', retryBackoffMs: 1 },
+  )
+  const groups = new Groups(cluster)
+  const describe = async () => ((await groups.list()).length === 0 ? null : groups.describe('postmen'))
+  await until(async () => {
+    const group = await describe()
+    return group?.partitions[0]?.lag === 1 && group.queue?.failingCount === 1
+  })
+  const { partitions, queue: jobs } = (await describe())!
+  const job = { topic: 'mails', partition: 0, offset: 7, deliveries: 2, state: 'held' }
+  assert.deepEqual(jobs, {
+    oldest: [job],
+    failing: [job],
+    failingCount: 1,
+    attempts: [{ attempt: 2, held: 1, released: 0 }],
+    unknown: null,
+  })
+  assert.equal(partitions[0]!.committed, 7)
+  assert.deepEqual(await groups.deadLetterTopics('postmen'), { topics: ['attic'] })
+  hanging.resolve()
 })

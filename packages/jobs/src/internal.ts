@@ -8,6 +8,8 @@ export {
   removeLeftoverThrottle,
   type SavedThrottle,
 } from './own-throttle.ts'
+export { defaultDeadLetterTopic, failingJobs, skipJob, unknownJobs } from './queue-jobs.ts'
+export { type QueueEffect, queueEffect } from './queue-reset.ts'
 export { startReassignment } from './reassignment.ts'
 export { Refusal } from './refusal.ts'
 export { lackOfSpace, planFactor, planReplication } from './replication.ts'

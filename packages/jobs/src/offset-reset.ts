@@ -15,6 +15,7 @@ interface OffsetChange extends PartitionOffset {
   readonly committed: number | null
   /** The log start offset. */
   readonly start: number
+  readonly end: number
 }
 
 /**
@@ -81,6 +82,7 @@ export async function planReset(
       offset: newOffset(name),
       committed: committedAt.get(name) ?? null,
       start: first.get(name)!,
+      end: last.get(name)!,
     }
   })
 }

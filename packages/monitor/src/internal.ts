@@ -18,6 +18,7 @@ export {
 export type { JournalPage } from './journal.ts'
 export type { Activity, Owner } from './records/activity.ts'
 export type { Connector } from './records/clients.ts'
+export { isReplayGroup, replayGroupPrefix } from './replay-groups.ts'
 export { concernsZooKeeper } from './rules/built-in.ts'
 export { factsOf } from './rules/facts.ts'
 export { transactionInWords } from './rules/groups/waits.ts'

@@ -34,9 +34,10 @@ const spec = {
     to: { argument: '<topic>', about: 'Send the records to this topic instead.' },
     filter: { argument: '<search>', about: 'Only the dead letters that match, as in vivarium consume.' },
     since: { ...takesTime, about: 'Only the records that have failed from this time on.' },
+    all: { about: 'Also send the dead letters that an earlier replay has sent.' },
     from: {
       argument: '<partition:offset,…>',
-      about: 'Skip the dead letters before these offsets, which an earlier replay has printed.',
+      about: 'Skip the dead letters before these offsets.',
     },
     'keep-errors': { about: 'Keep the headers that say why a record has failed.' },
     ...registryOption,
@@ -48,7 +49,7 @@ const spec = {
     'vivarium replay failed-orders --to orders --from 0:1',
   ],
   notes:
-    'Every group that reads the target topic gets the records again. The dead letters stay, so a second replay needs --from.\n--since compares timestamps. In dead letters of Kafka Connect, Kafka Streams and Vivarium before 0.7, that is the original record’s.\nRecords of aborted and open transactions are skipped.',
+    'Every group that reads the target topic gets the records again. The dead letters stay.\nA replay leaves out those that were sent before. It notes them in the group vivarium-replay:TOPIC, on which it needs the ACL Read.\n--since compares timestamps. In dead letters of Kafka Connect, Kafka Streams and Vivarium before 0.7, that is the original record’s.\nRecords of aborted and open transactions are skipped.',
 } as const
 
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
@@ -57,7 +58,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const isPreview = isDryRun(options)
   const { tls } = await securityIn(options.value('command-config'), io)
   const registry = options.has('filter') ? await findRegistry(options as Options, tls) : null
-  const transfer = new Transfer('replay')
+  const transfer = new Transfer('replay', warning => out.notice(warning))
   const { view } = transfer
   using stop = untilSignal()
   stop.signal.addEventListener('abort', () => transfer.cancel())
@@ -86,10 +87,11 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   )
   for (const [reason, count] of Object.entries(skipped))
     out.notice(`Skipped ${counted(count!, 'record')} ${skipReasons[reason as SkipReason]}.`)
-  for (const notice of notices) out.notice(notice)
+  if (skipped.replayed !== undefined) out.notice('To send those again, add --all.')
+  for (const notice of notices) if (!transfer.warnings.includes(notice)) out.notice(notice)
   if (isPreview) out.notice(dryRunNotice)
   // The offsets also skip the dead letters that a filter has left out.
-  else if (written > 0 && options.among(['filter', 'since']).length === 0)
+  else if (transfer.warnings.length > 0 && written > 0 && options.among(['filter', 'since']).length === 0)
     out.notice(`To replay only later dead letters next time, add --from ${nextOffsets(view)}`)
 })
 
@@ -107,6 +109,7 @@ function requestOf(options: Given<typeof spec>) {
       start: options.number('since') ?? undefined,
     },
     resumeAt,
+    withReplayed: options.has('all'),
     withoutErrors: !options.has('keep-errors'),
   })
   if (data === undefined) throw new UsageError(`--filter or --since is invalid: ${error.issues[0]!.message}`)

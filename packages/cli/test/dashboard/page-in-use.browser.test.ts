@@ -566,25 +566,29 @@ test('the page of a queue shows its jobs by attempt, and where those go that alw
   await producer.send(['a', 'b'].map(value => ({ topic: 'dlq.orders', value })))
   const settings = { 'errors.deadletterqueue.topic.name': 'dlq.orders' }
   await new Admin(client).alterConfigs({ type: 'group', name: 'packers' }, settings)
-  await producer.send([{ topic: 'orders', value: 'one' }])
-  for await (const _ of new JobQueue(client, { groupId: 'packers', topics: ['orders'], startAt: 'earliest' }))
-    break
-  const attempts = [
-    { attempt: 1, held: 12, released: 3 },
-    { attempt: 5, held: 1, released: 0 },
-  ]
+  await new Admin(client).createTopics([{ name: 'packing', partitions: 1, replicationFactor: 1 }])
+  await producer.send([{ topic: 'packing', value: 'one' }])
+  await using queue = new JobQueue(client, { groupId: 'packers', topics: ['packing'] })
+  using hanging = new DisposableStack()
+  const lastAttempt = Promise.withResolvers<void>()
+  void queue.eachJob(({ deliveries, release }) => {
+    if (deliveries < 5) return release()
+    lastAttempt.resolve()
+    return new Promise<void>(resolve => hanging.defer(resolve))
+  })
+  await lastAttempt.promise
   const record = { ts: Date.now(), group: 'packers', state: 'Stable', members: 2, verdict: 'keeping-up' }
-  await write('consumer-lag', 'packers', { ...record, written: 100, lag: 56, attempts })
+  await write('consumer-lag', 'packers', { ...record, written: 100, lag: 1 })
   for (const width of [1280, 400])
     await t.test(`${width} px`, async () => {
       const page = await open('/groups', width)
       await page.getByRole('link', { name: 'packers' }).press('Enter')
-      const jobs = page.getByRole('region', { name: 'Jobs' })
+      const jobs = page.getByRole('region', { name: 'Jobs', exact: true })
       await jobs.getByRole('row', { name: '5 the last 1 0' }).waitFor(patient)
       const rows = await jobs.getByRole('row').allInnerTexts()
       assert.deepEqual(
         rows.slice(1).map(text => text.split(/\s+/).join(' ')),
-        ['1 12 40', '2 0 3', '5 the last 1 0'],
+        ['1 0 0', '5 the last 1 0'],
       )
       await assertFits(page)
       assert.deepEqual(await barriers(page), [])

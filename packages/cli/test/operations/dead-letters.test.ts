@@ -46,7 +46,7 @@ async function failIn(topic: string, timestampMs = Date.now()): Promise<void> {
 
 const replayedIn = async (topic: string) => (await readAll(cluster, topic)).slice(orders.length)
 
-test('replay sends dead letters back without their errors, and says how to skip them next time', async () => {
+test('replay sends dead letters back without their errors, and sends each of them once', async () => {
   await failIn('orders')
   assert.equal(
     (await vivarium('replay', 'failed-orders', '--dry-run')).stdout,
@@ -54,10 +54,14 @@ test('replay sends dead letters back without their errors, and says how to skip 
   )
   assert.deepEqual(await replayedIn('orders'), [])
 
+  assert.equal((await vivarium('replay', 'failed-orders')).stdout, 'Sent 3 records to orders.\n')
   const { stdout, stderr } = await vivarium('replay', 'failed-orders')
-  assert.equal(stdout, 'Sent 3 records to orders.\n')
-  const [, from] = /add --from (\S+)/.exec(stderr)!
-  assert.equal((await vivarium('replay', 'failed-orders', '--from', from!)).stdout, 'Sent 0 records.\n')
+  assert.equal(stdout, 'Sent 0 records.\n')
+  assert.match(stderr, /Skipped 3 records that an earlier replay has sent.\nTo send those again, add --all/)
+  assert.equal(
+    (await vivarium('replay', 'failed-orders', '--all', '--from', '0:1', '--dry-run')).stdout,
+    'Would send 2 records to orders.\n',
+  )
   assert.deepEqual(
     (await replayedIn('orders')).map(({ value, headers }) => [`${value}`, headers]),
     [0, 10, 20].map(id => [orders[id], []]),
@@ -84,6 +88,21 @@ test('replay takes a filter, and refuses records that name no topic', async () =
   const { exitCode, stderr } = await vivarium('replay', 'visits')
   assert.equal(exitCode, 1)
   assert.match(stderr, /offset 0 of visits-0 does not name the topic it failed in/)
+})
+
+test('neither a filtered replay nor a copy to another topic hides letters from the next replay', async () => {
+  await failIn('loans')
+  await servers.createTopic('attic')
+  const replay = async (...argv: string[]) => (await vivarium('replay', 'failed-loans', ...argv)).stdout
+  assert.equal(await replay('--to', 'attic'), 'Sent 3 records to attic.\n')
+  assert.equal(await replay('--to', 'attic'), 'Sent 0 records.\n')
+  assert.equal(await replay('--filter', 'id == 10'), 'Sent 1 record to loans.\n')
+  assert.equal(await replay('--to', 'loans'), 'Sent 2 records to loans.\n')
+  assert.equal(await replay(), 'Sent 0 records.\n')
+  assert.deepEqual(
+    (await replayedIn('loans')).map(({ value }) => `${value}`),
+    [10, 0, 20].map(id => orders[id]),
+  )
 })
 
 test('replay refuses a mistyped topic, and offsets that the topic does not have', async () => {

@@ -12,11 +12,11 @@ export interface GroupMemberView {
 export interface GroupPartition {
   topic: string
   partition: number
-  /** The committed offset; null if it never committed. */
+  /** The committed offset, or a share group's start offset; null if it has none. */
   committed: number | null
   /** The offset from which the lag is counted; null if there is none. */
   position: number | null
-  /** null if the group's position is unknown, or the partition is unavailable. */
+  /** For a share group, its unfinished jobs. null if the position is unknown, or the partition is unavailable. */
   lag: number | null
   /** Records that the group may or may not have read; null while the partition is unavailable. */
   unknown: number | null
@@ -42,6 +42,29 @@ export interface GivenUpJobs {
   topic: string | null
   /** Number of records in it; null if it does not exist. */
   letters: number | null
+}
+
+/** An unfinished job of a share group. */
+export interface JobView {
+  topic: string
+  partition: number
+  offset: number
+  deliveries: number
+  /** `archiving` jobs wait for the group's dead-letter topic. */
+  state: 'available' | 'held' | 'archiving'
+}
+
+/** The single jobs of a share group. */
+export interface QueueView {
+  /** The oldest unfinished job of each partition that has one. */
+  oldest: JobView[]
+  /** Up to 100 of the jobs that have been delivered more than once, those with the most deliveries first. */
+  failing: JobView[]
+  failingCount: number
+  /** The delivered but unfinished jobs, by delivery count; null if some are unknown. */
+  attempts: GroupLook['attempts']
+  /** Says why the jobs of some partitions are missing here; null if none are. */
+  unknown: string | null
 }
 
 /** The monitor's latest sample of a group. */
@@ -84,6 +107,8 @@ export interface GroupDetails {
   isQueue: boolean
   /** Null for other groups, and if the dashboard may not see the queue's settings. */
   givenUp: GivenUpJobs | null
+  /** Only for a share group. */
+  queue?: QueueView
 }
 
 export interface GroupPage {
@@ -120,6 +145,11 @@ export interface OffsetMove {
   to: number
   /** The log start offset, if the group has no committed offset. */
   start?: number
+  /**
+   * For a share group: the unfinished jobs that the reset drops, and the finished ones that it repeats. Unless
+   * `isExact`, these are upper bounds.
+   */
+  jobs?: { dropped: number; repeated: number; isExact: boolean }
 }
 
 export const offsetReset = z
@@ -150,3 +180,12 @@ export const recordToSkip = z.strictObject({
   offset: z.number().int().min(0),
 })
 export type RecordToSkip = z.output<typeof recordToSkip>
+
+export const jobToSkip = z.strictObject({
+  topic: z.string().min(1),
+  partition: z.number().int().min(0),
+  offset: z.number().int().min(0),
+  /** The topic that gets a copy of the job. null drops the job. */
+  deadLetterTopic: z.string().min(1).nullable(),
+})
+export type JobToSkip = z.output<typeof jobToSkip>

@@ -202,12 +202,14 @@ export const replayRequest = z.strictObject({
   where: z.strictObject(recordSelection.omit({ also: true }).shape).prefault({}),
   /** Skips the records before these offsets, which an earlier replay has copied. */
   resumeAt: z.array(position).default([]),
+  /** Also sends the dead letters that an earlier replay has sent. */
+  withReplayed: z.boolean().default(false),
   ...copyOptions,
 })
 export type ReplayRequest = z.output<typeof replayRequest>
 
 /** Why a transfer leaves out a record. */
-export type SkipReason = 'aborted' | 'open' | 'deleted'
+export type SkipReason = 'aborted' | 'open' | 'deleted' | 'replayed'
 
 /** An export, import or replay. */
 export interface TransferView {

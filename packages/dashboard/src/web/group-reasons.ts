@@ -47,12 +47,13 @@ export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
   const orphans = waiting.filter(({ reader }) => reader === null)
   if (members.length === 0) reasons.push('The group has no members.')
   else if (orphans.length > 0) reasons.push(`No member is assigned ${named(orphans)}.`)
-  if (members.length > 0 && look?.trend !== undefined) reasons.push(trendInWords(look, look.trend))
+  if (members.length > 0 && look?.trend !== undefined)
+    reasons.push(trendInWords(look, look.trend, group.isQueue))
   const slowest = slowestMember(group)
   if (slowest !== null && members.length > 1 && slowest.lag > lag * standsOut)
     reasons.push(`${slowest.clientId} is the slowest: ${percent(slowest.lag / lag)} of the lag.`)
   const fullest = waiting.toSorted((a, b) => b.lag! - a.lag!)[0]!
-  if (partitions.length > 2 && waiting.length > 1 && fullest.lag! > lag * standsOut)
+  if (!group.isQueue && partitions.length > 2 && waiting.length > 1 && fullest.lag! > lag * standsOut)
     reasons.push(
       `${named([fullest])} has ${percent(fullest.lag! / lag)} of the lag: its keys occur more often, or its records take longer.`,
     )
@@ -152,9 +153,13 @@ function lossesInWords(look: GroupLook | null, nowMs: number): string[] {
 function trendInWords(
   look: GroupLook,
   { direction, writtenPerSecond, readPerSecond }: NonNullable<GroupLook['trend']>,
+  isQueue: boolean,
 ): string {
   const status = statusOf(look)
-  if (status === 'stuck' || status === 'stalled') return 'At least one partition with lag gets no commits.'
+  if (status === 'stuck' || status === 'stalled')
+    return isQueue
+      ? 'In at least one partition, jobs wait and none is finished.'
+      : 'At least one partition with lag gets no commits.'
   const flow = `${rate(writtenPerSecond)} produced, ${rate(readPerSecond)} consumed`
   if (direction === 'growing') return `The lag is growing: ${flow}.`
   if (direction === 'shrinking') return `It catches up within ${span(catchUpMs(look)!)}: ${flow}.`

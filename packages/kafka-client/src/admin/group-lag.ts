@@ -6,6 +6,7 @@
  *
  *     a partition that …                                     its lag is
  *     has a committed offset                                 the records after that offset
+ *     has a start offset of a share group                    the unfinished jobs
  *     is empty                                               0
  *     is subscribed to, but was left out of the assignment   all its records, because nobody reads them
  *     has been watched without a commit (`presumed`)         the records that have arrived since then
@@ -17,10 +18,11 @@
  */
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { PartitionOffset, TopicPartition } from '../common/records.ts'
+import type { GroupPosition, QueueState } from './queue-state.ts'
 
 /** A group. Without a description of its members, only `committed` is needed. */
 export interface LaggingGroup {
-  committed: readonly PartitionOffset[]
+  committed: readonly GroupPosition[]
   state?: string
   /** The name of the assignor. */
   protocol?: string
@@ -73,13 +75,14 @@ export function groupLag(
   const assignedKeys = new Set(assigned.map(partitionKey))
   const isComplete = group.state === 'Stable' && completeAssignors.has(group.protocol)
   const wholeTopics = new Set(isComplete ? assigned.map(({ topic }) => topic) : [])
-  const committedAt = new Map(group.committed.map(entry => [partitionKey(entry), entry.offset]))
+  const committedAt = new Map(group.committed.map(entry => [partitionKey(entry), entry]))
   const presumedAt = new Map(presumed.map(entry => [partitionKey(entry), entry]))
   // A group that never commits keeps its offsets elsewhere.
   const hasCommits = group.committed.length > 0
   return partitions.map(({ topic, partition }) => {
     const key = partitionKey({ topic, partition })
-    const [start, end, committed = null] = [starts.get(key), ends.get(key), committedAt.get(key)]
+    const [start, end] = [starts.get(key), ends.get(key)]
+    const { offset: committed = null, queue } = committedAt.get(key) ?? {}
     const isAssigned = assignedKeys.has(key)
     const isOpen = hasCommits && committed === null
     const earlier = isOpen ? presumedAt.get(key) : undefined
@@ -90,7 +93,7 @@ export function groupLag(
     const row = { topic, partition, committed, position, isAssigned, isUnassigned }
     if (start === undefined || end === undefined) return { ...row, lag: null, unknown: null }
     const unknown = committed === null ? Math.max(0, Math.min(position ?? end, end) - start) : 0
-    const lag = lagIn({ committed: position ?? end, start, end })
+    const lag = lagIn({ committed: position ?? end, start, end, queue })
     return { ...row, lag: lag === 0 && unknown > 0 ? null : lag, unknown }
   })
 }
@@ -104,9 +107,12 @@ export function lagIn(offsets: {
   start: number
   end: number
   next?: number | undefined
+  queue?: QueueState | undefined
 }): number {
-  const { committed, start, end, next = 0 } = offsets
-  return Math.max(0, end - Math.max(committed, start, next))
+  const { committed, start, end, next = 0, queue } = offsets
+  if (queue?.jobs != null) return queue.unfinished!
+  const distance = Math.max(0, end - Math.max(committed, start, next))
+  return Math.min(distance, queue?.unfinished ?? distance)
 }
 
 /** Adds up the lag of partitions. If `isPartial`, the true lag may be higher. */

@@ -17,8 +17,8 @@ export interface Acquired {
 const maxRemembered = 10_000
 /**
  * A failed job's backoff is cut short once the member has accepted a job that is at least this many offsets
- * later. Brokers deliver no job more than `group.share.partition.max.record.locks` (2,000) offsets past the
- * first unfinished job, so the partition would soon stall. The accepted jobs also show that the failure is
+ * later. Apache's brokers deliver no job more than `group.share.partition.max.record.locks` (2,000) offsets past
+ * the first unfinished job, so the partition would soon stall. The accepted jobs also show that the failure is
  * not a general outage.
  */
 const hurryAfterOffsets = 1_000

@@ -19,6 +19,7 @@ import { depend, dependentTopic } from './depending.ts'
 import { disturb, killMembers, restart, type Scene } from './faults.ts'
 import { flush, flushedTopic } from './flushing.ts'
 import { FollowedRecords } from './following.ts'
+import { keep, keptTopic } from './keeping.ts'
 import { lag, rackedTopic } from './lagging.ts'
 import { groupsWithPlainCommits, logsOf } from './logs.ts'
 import { pipeline, pipelinedTopic } from './pipelining.ts'
@@ -57,6 +58,7 @@ const specials: Readonly<Record<number, { topic: string; run(site: BrokerSite): 
   8: unclean,
   10: { topic: recreatedTopic, run: recreate },
   11: { topic: flushedTopic, run: flush },
+  13: { topic: keptTopic, run: keep },
   14: blamed,
   16: { topic: rackedTopic, run: lag },
   17: blamed,
@@ -68,7 +70,7 @@ const specials: Readonly<Record<number, { topic: string; run(site: BrokerSite): 
  * Simulates programs that use the client. They write, also in transactions, and read as members of a group,
  * while members start and stop, topics grow and, in most seeds, random faults occur. Then all faults end, and
  * the logs and the handled records are checked. Every tenth seed has unclean elections instead, which lose
- * acknowledged records. One in twenty each has crashing jobs, a lagging preferred replica, a recreated
+ * acknowledged records. One in twenty each has crashing jobs, jobs that never succeed, a lagging preferred replica, a recreated
  * cluster, long outages of a handler's database, bursts of records that nobody awaits, several batches in
  * flight, or quiet weeks. One in ten has a worker that is refused and stopped.
  */

@@ -21,6 +21,10 @@ test('a job that kills every worker is kept, and does not hold up the jobs behin
   for (const seed of [1013995307, 1013995367]) assert.ok((await live(seed)).events.has('job crashed'))
 })
 
+test('jobs that never succeed hold up no others, and are the ones that the brokers report', async () => {
+  assert.ok((await live(13)).events.has('job kept'))
+})
+
 test('the same seed always gives the same history', async () => {
   assert.deepEqual(await live(4), await live(4))
 })

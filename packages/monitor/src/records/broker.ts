@@ -88,7 +88,6 @@ export interface BrokerStatus extends BrokerSample {
 export type FaultKind =
   | 'hanging-transaction'
   | 'dead-letters-failing'
-  | 'job-failing'
   | 'disk-full'
   | 'disk-hung'
   | 'task-failed'

@@ -21,8 +21,15 @@ export interface GroupRecord extends ConsumerLagRecord, GroupLosses {
   /** Rebalances (changes of members or assignments) that the monitor has seen since it started. */
   rebalances?: number
   verdict: GroupVerdict
-  /** If the group is stuck: up to five of the committed offsets that do not advance. */
-  stuck?: { topic: string; partition: number; offset: number }[]
+  /**
+   * If the group is stuck: up to five of the committed offsets that do not advance. For a share group, they are
+   * the oldest unfinished jobs, with their `deliveries` if the brokers tell them.
+   */
+  stuck?: { topic: string; partition: number; offset: number; deliveries?: number }[]
+  /** Set for a share group. Its lag is the number of its unfinished jobs. */
+  isQueue?: true
+  /** Up to 20 partitions in which a share group without a delivery limit has jobs that fail. */
+  failing?: FailingJobs[]
   /** Set if the group makes no progress only because of open transactions: one of these transactions. */
   waitsFor?: OpenTransaction
   /**
@@ -65,6 +72,18 @@ export interface GroupRecord extends ConsumerLagRecord, GroupLosses {
    * no broker reports them.
    */
   attempts?: readonly Attempts[]
+}
+
+/** The jobs of a partition that have been delivered more than once, and are unfinished. */
+export interface FailingJobs {
+  topic: string
+  partition: number
+  count: number
+  /** The job to look at first, and its delivery count. */
+  offset: number
+  deliveries: number
+  /** How much of the retention the oldest unfinished job has used, from 0 to 1. Missing if that is unknown. */
+  retention?: { share: number; leftMs?: number | undefined }
 }
 
 /** A share group's unacknowledged records that have the same delivery count. */

@@ -4,6 +4,7 @@ import type { AlertRecord } from '../records.ts'
 import { anomalyRules } from './anomaly-rules.ts'
 import { groupRules } from './groups/group-rules.ts'
 import { lossRules } from './groups/loss-rules.ts'
+import { queueRules } from './groups/queue-rules.ts'
 import { brokerRules } from './kafka/broker-rules.ts'
 import { clientRules } from './kafka/client-rules.ts'
 import { namingOtherFiles } from './kafka/disk-users.ts'
@@ -35,6 +36,7 @@ export const rules: readonly Rule[] = [
   ...groupRules,
   ...clientRules,
   ...lossRules,
+  ...queueRules,
   ...quorumRules,
   ...layoutRules,
   ...remoteStorageRules,

@@ -225,11 +225,9 @@ const scenes: Record<string, Scene> = {
   BrokersUnreachable: { brokers: { brokers: [], error: 'connect ECONNREFUSED 10.0.0.1:9092' } },
   WritesStalled: { brokers: { stalled: trouble } },
   RemoteStorageReadsFailing: brokers({ remoteReadFailingSeconds: 90 }),
-  JobKeepsFailing: brokers({
-    faults: [
-      { kind: 'job-failing', labels: { group: 'workers', topic: 'jobs', partition: '0', offset: '7' } },
-    ],
-  }),
+  JobKeepsFailing: {
+    groups: [{ lag: 1, failing: [{ topic: 'jobs', partition: 0, offset: 7, deliveries: 10, count: 1 }] }],
+  },
   DeadLettersFailing: brokers({ faults: [{ kind: 'dead-letters-failing', labels: { group: 'workers' } }] }),
   DiskReserveReached: brokers({ faults: [{ kind: 'disk-full', labels: { path: '/kafka' } }] }),
   BackgroundTaskFailed: brokers({ faults: [{ kind: 'task-failed', labels: { task: 'Scrubbing' } }] }),

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { shortLived } from '../../../../packages/test-support/src/java.ts'
 import { LoneBroker } from '../../lone-broker.ts'
 import { classpath, type PeerName, without } from '../../peers.ts'
@@ -40,4 +41,29 @@ test('a Java program with share groups prints the same on both kinds of brokers'
     'dead letter: reject',
   ])
     assert.ok(ours.includes(line), ours.join('\n'))
+})
+
+test('one malformed record keeps Java’s consumer from none of the 9,999 others', {
+  skip: without('apache-4.4'),
+}, async () => {
+  await using broker = await LoneBroker.start('ours', [])
+  await using cluster = new Cluster({ bootstrapServers: broker.address })
+  await using producer = new Producer(cluster)
+  const admin = new Admin(cluster)
+  await admin.createTopics([{ name: 'numbers', partitions: 1 }])
+  const encoded = (n: number) => (n === 7 ? Buffer.from('seven') : Buffer.from(Int32Array.of(n).buffer))
+  for (let first = 0; first < 10_000; first += 100)
+    await producer.send(
+      Array.from({ length: 100 }, (_, n) => ({ topic: 'numbers', value: encoded(first + n) })),
+    )
+  const program = [
+    '-cp',
+    classpath('apache-4.4'),
+    pathOf('programs/MalformedJob.java'),
+    broker.address,
+    '9999',
+  ]
+  assert.deepEqual(linesOf(await runProgram('java', [...shortLived, ...program])), ['9999 of 9999'])
+  const [{ offset, lag } = {}] = await admin.listShareGroupOffsets('adders')
+  assert.deepEqual([offset, lag], [7, 1])
 })

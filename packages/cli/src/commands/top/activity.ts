@@ -1,4 +1,10 @@
-import { groupLag, type LaggingGroup, topicsReadBy, totalLag } from '@vivarium/kafka-client/internal'
+import {
+  consumedCount,
+  groupLag,
+  type LaggingGroup,
+  topicsReadBy,
+  totalLag,
+} from '@vivarium/kafka-client/internal'
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
 
 /** Offsets and leaders at one moment. */
@@ -67,7 +73,7 @@ function groupsIn(before: Sample, now: Sample, seconds: number) {
   const byTopic = Map.groupBy(now.partitions, ({ topic }) => topic)
   const committedBefore = new Map(
     before.groups.flatMap(({ id, committed }) =>
-      committed.map(tp => [`${id} ${partitionKey(tp)}`, tp.offset]),
+      committed.map(tp => [`${id} ${partitionKey(tp)}`, consumedCount(tp)]),
     ),
   )
   return now.groups
@@ -82,8 +88,10 @@ function groupsIn(before: Sample, now: Sample, seconds: number) {
         ),
       )
       let read = 0
-      for (const tp of committed)
-        read += Math.max(0, tp.offset - (committedBefore.get(`${id} ${partitionKey(tp)}`) ?? tp.offset))
+      for (const tp of committed) {
+        const consumed = consumedCount(tp)
+        read += Math.max(0, consumed - (committedBefore.get(`${id} ${partitionKey(tp)}`) ?? consumed))
+      }
       return { id, topics: topics.length, lag, ...(isPartial && { isPartial }), rate: read / seconds }
     })
     .sort((a, b) => b.lag - a.lag || (a.id < b.id ? -1 : 1))

@@ -1,5 +1,6 @@
 import { Admin, type Cluster, ServerError } from '@vivarium/kafka-client'
 import { availableOffsets, groupProgress, type LaggingGroup } from '@vivarium/kafka-client/internal'
+import { isReplayGroup } from '@vivarium/monitor/internal'
 import { formatAddress } from '@vivarium/platform'
 import type { Sample } from './activity.ts'
 
@@ -24,10 +25,12 @@ export async function takeSample(cluster: Cluster): Promise<Sample> {
   const [startOf, endOf] = await Promise.all([offsetsAt('earliest'), offsetsAt('latest')])
   const atMs = performance.now()
   const groups = await Promise.all(
-    (await new Admin(cluster).listGroups({ mayBePartial: true })).map(async ({ groupId: id }) => ({
-      id,
-      ...(await readGroup(cluster, id)),
-    })),
+    (await new Admin(cluster).listGroups({ mayBePartial: true }))
+      .filter(({ groupId }) => !isReplayGroup(groupId))
+      .map(async ({ groupId: id }) => ({
+        id,
+        ...(await readGroup(cluster, id)),
+      })),
   )
   return {
     atMs,

@@ -1,6 +1,7 @@
-import { Admin, type Cluster, KafkaError, type PartitionOffset, ServerError } from '@vivarium/kafka-client'
-import { groupProgress, topicsReadBy } from '@vivarium/kafka-client/internal'
+import { Admin, type Cluster, KafkaError, ServerError } from '@vivarium/kafka-client'
+import { type GroupPosition, groupProgress, topicsReadBy } from '@vivarium/kafka-client/internal'
 import { errorCode, listGroups, offsetFetch } from '@vivarium/kafka-protocol'
+import { isReplayGroup } from '@vivarium/monitor/internal'
 
 /** The number of concurrent requests when groups are fetched individually. */
 const concurrency = 16
@@ -10,7 +11,7 @@ const batchVersions = [8, 9] as const
 
 export interface GroupOffsets {
   id: string
-  committed: readonly PartitionOffset[]
+  committed: readonly GroupPosition[]
   /** The topics in which it has committed offsets. If it has none, the topics that its members are assigned. */
   topics: readonly string[]
 }
@@ -44,7 +45,8 @@ export async function readAllOffsets(cluster: Cluster): Promise<AllOffsets> {
 }
 
 async function readCoordinator(cluster: Cluster, broker: number, found: GroupOffsets[]): Promise<void> {
-  const { errorCode: code, groups } = await cluster.broker(broker, listGroups, {})
+  const { errorCode: code, groups: listed } = await cluster.broker(broker, listGroups, {})
+  const groups = listed.filter(({ groupId }) => !isReplayGroup(groupId))
   const [, newest = 0] = (await cluster.connection(broker)).versions.get(offsetFetch.key) ?? []
   const batched = groups.filter(
     ({ groupType }) => newest >= batchVersions[0] && groupType.toLowerCase() !== 'share',

@@ -1,10 +1,12 @@
-import { applyReset, planReset, type ResetTarget } from '@vivarium/jobs/internal'
+import { applyReset, planReset, queueEffect, type ResetTarget, skipJob } from '@vivarium/jobs/internal'
 import { Admin, type Cluster, KafkaError, type PartitionOffset, ServerError } from '@vivarium/kafka-client'
 import {
+  type GroupPosition,
   groupLag,
   groupProgress,
   offsetsOf,
   partitionsOf,
+  queueProgress,
   topicsReadBy,
 } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
@@ -18,6 +20,7 @@ import type {
   GroupLook,
   GroupMemberView,
   GroupPage,
+  JobToSkip,
   LagQuery,
   OffsetMove,
   OffsetReset,
@@ -29,7 +32,9 @@ import { RequestError } from '../http.ts'
 import { readAt } from '../records/read-at.ts'
 import { readOffsetRanges } from '../records/read-offset-ranges.ts'
 import { boundsOf } from '../topics/partition-offsets.ts'
+import { DeadLetterSearch } from './dead-letter-search.ts'
 import { type GroupOffsets, offsetsOfGroups } from './group-offsets.ts'
+import { queueView } from './queue-view.ts'
 import { reachableGroups } from './reachable-groups.ts'
 import { topicLag, topicsOfGroup } from './topic-lag.ts'
 
@@ -47,6 +52,7 @@ export class Groups {
   readonly #cluster: Cluster
   readonly #admin: Admin
   readonly #recordOf: (id: string) => GroupRecord | null
+  readonly #deadLetters: DeadLetterSearch
 
   #offsets: Promise<GroupOffsets[]> | null = null
   #offsetsStaleAtMs = 0
@@ -56,6 +62,7 @@ export class Groups {
     this.#cluster = cluster
     this.#admin = new Admin(cluster)
     this.#recordOf = recordOf
+    this.#deadLetters = new DeadLetterSearch(cluster)
   }
 
   /** The ids of all groups that have a coordinator. */
@@ -167,7 +174,17 @@ export class Groups {
       look: this.#lookAt(id),
       isQueue: group.type === 'share',
       givenUp: group.type === 'share' ? await this.#givenUp(id) : null,
+      ...(group.type === 'share' && { queue: queueView(this.#cluster, progress.committed) }),
     }
+  }
+
+  /** The topics in which dead letters were found whose headers name the group. */
+  async deadLetterTopics(id: string): Promise<{ topics: string[] }> {
+    return { topics: await this.#deadLetters.topicsOf(id) }
+  }
+
+  skipJob(id: string, { deadLetterTopic, ...job }: JobToSkip): Promise<void> {
+    return skipJob(this.#cluster, id, job, { deadLetterTopic })
   }
 
   #lookAt(id: string): GroupLook | null {
@@ -235,19 +252,22 @@ export class Groups {
       .filter(({ partition }) => only === undefined || partition === only)
     if (partitions.length === 0) throw new RequestError(404, `${topic} has no partition ${only}`)
     const [{ type, members }] = await this.#admin.describeConsumerGroups([id])
-    const current =
+    const current: GroupPosition[] =
       type === 'share'
-        ? (await groupProgress(this.#cluster, id)).filter(place => place.topic === topic)
+        ? (await queueProgress(this.#cluster, id)).filter(place => place.topic === topic)
         : await this.#admin.listConsumerGroupOffsets(id, partitions, { requireStable: true })
     // The preview shows the offset to which a target outside the log is moved, so it needs no warning.
     const changes = await planReset(this.#cluster, partitions, current, targetOf(reset), () => {})
     const group = { id, isShare: type === 'share', hasMembers: members.length > 0 }
     if (!reset.isPreview) await applyReset(this.#cluster, group, changes)
-    return changes.map(({ offset, committed, start, ...partition }) => ({
-      ...partition,
+    const positions = new Map(current.map(position => [position.partition, position]))
+    return changes.map(({ offset, committed, start, end, partition }) => ({
+      topic,
+      partition,
       from: committed,
       to: offset,
       ...(committed === null && { start }),
+      ...(group.isShare && { jobs: queueEffect(positions.get(partition), { offset, start, end }) }),
     }))
   }
 
@@ -261,7 +281,7 @@ export class Groups {
     if (type === 'share')
       throw new RequestError(
         400,
-        `${id} is a share group, which gives a record up at its delivery count limit`,
+        `${id} is a share group, which has no next record. Move or drop the job with skip-job instead`,
       )
     if (members.length > 0) throw hasMembers(id, 'skip a record')
     const position = { topic, partition }

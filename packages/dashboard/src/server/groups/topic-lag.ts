@@ -1,5 +1,11 @@
-import type { PartitionOffset, TopicInfo } from '@vivarium/kafka-client'
-import { groupLag, type LogBounds, partitionsOf, totalLag } from '@vivarium/kafka-client/internal'
+import type { TopicInfo } from '@vivarium/kafka-client'
+import {
+  type GroupPosition,
+  groupLag,
+  type LogBounds,
+  partitionsOf,
+  totalLag,
+} from '@vivarium/kafka-client/internal'
 import type { GroupRecord } from '@vivarium/monitor'
 
 /** Returns the topics that a group reads, including those in which it has yet to commit. */
@@ -14,7 +20,7 @@ export function topicsOfGroup(topics: readonly string[], record: GroupRecord | n
  */
 export function topicLag(
   topic: TopicInfo,
-  committed: readonly PartitionOffset[],
+  committed: readonly GroupPosition[],
   bounds: LogBounds,
   record: GroupRecord | null,
 ): { lag: number | null; isPartial?: true } {

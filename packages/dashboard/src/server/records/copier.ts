@@ -16,6 +16,11 @@ const maxOriginalBytes = 16 * 1024 * 1024
 /** The record to which a dead letter points. */
 type Original = Payload & Pick<Metadata, 'transaction'>
 
+interface Copies {
+  copies: OutgoingRecord[]
+  sources: ScannedRecord[]
+}
+
 export interface CopierOptions extends Pick<ReplayRequest, 'to' | 'withoutErrors' | 'withUncommitted'> {
   /** Whether the user may use a topic. */
   isOpen(topic: string): boolean
@@ -38,11 +43,9 @@ export class Copier {
 
   /**
    * Yields the copies in order, in batches of bounded size. With each batch, `last` identifies the last
-   * source record that the batch covers.
+   * source record that the batch covers, and `sources` are the records that have a copy in it.
    */
-  async *batchesOf(
-    records: readonly ScannedRecord[],
-  ): AsyncGenerator<{ copies: OutgoingRecord[]; last: Metadata }> {
+  async *batchesOf(records: readonly ScannedRecord[]): AsyncGenerator<Copies & { last: Metadata }> {
     for (let at = 0, length = records.length; at < records.length; ) {
       const part = records.slice(at, at + length)
       const originals = await this.#originalsOf(part)
@@ -50,7 +53,7 @@ export class Copier {
         length = Math.ceil(part.length / 2)
         continue
       }
-      yield { copies: await this.#copiesOf(part, originals), last: part.at(-1)!.metadata }
+      yield { ...(await this.#copiesOf(part, originals)), last: part.at(-1)!.metadata }
       at += part.length
     }
   }
@@ -58,9 +61,10 @@ export class Copier {
   async #copiesOf(
     records: readonly ScannedRecord[],
     originals: ReadonlyMap<string, Original>,
-  ): Promise<OutgoingRecord[]> {
+  ): Promise<Copies> {
     const { to, withoutErrors, onSkip } = this.#options
     const copies: OutgoingRecord[] = []
+    const sources: ScannedRecord[] = []
     for (const record of records) {
       if (this.#skips(record.metadata)) continue
       const stored = storedIn(record)
@@ -81,6 +85,7 @@ export class Copier {
         )
       const partitions = this.targets.get(topic) ?? (await this.#addTarget(topic))
       const { key, value, headers } = content
+      sources.push(record)
       copies.push({
         topic,
         key,
@@ -90,7 +95,7 @@ export class Copier {
         ...(topic === origin.topic && origin.partition! < partitions && { partition: origin.partition! }),
       })
     }
-    return copies
+    return { copies, sources }
   }
 
   /**

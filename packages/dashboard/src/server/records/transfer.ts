@@ -17,9 +17,12 @@ export interface Owner {
 /** The progress of an export, import or replay, and the switch that cancels it. */
 export class Transfer {
   readonly view: TransferView
+  readonly warnings: string[] = []
   readonly #cancelling = new AbortController()
+  readonly #onWarning: (text: string) => void
 
-  constructor(kind: TransferView['kind']) {
+  constructor(kind: TransferView['kind'], onWarning: (text: string) => void = () => {}) {
+    this.#onWarning = onWarning
     this.view = {
       id: randomUUID(),
       kind,
@@ -46,9 +49,17 @@ export class Transfer {
     if (count > 0) this.view.skipped[reason] = (this.view.skipped[reason] ?? 0) + count
   }
 
+  /** Adds a notice that the user should get at once. */
+  warn(text: string): void {
+    if (this.warnings.includes(text)) return
+    this.warnings.push(text)
+    this.view.notices.push(text)
+    this.#onWarning(text)
+  }
+
   follow({ progress: { scanned, total }, filter: { notice } }: Scan): void {
     this.view.share = total ? Math.min(1, scanned / total) : null
-    this.view.notices = notice === null ? [] : [notice]
+    this.view.notices = notice === null ? [...this.warnings] : [...this.warnings, notice]
   }
 
   /** Resolves when the work has ended, to its error if it failed. */

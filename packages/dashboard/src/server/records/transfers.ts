@@ -17,6 +17,7 @@ import { recordsIn } from './import-files.ts'
 import { positionsIn } from './ranges.ts'
 import { noRecord, type Records, type Viewer } from './records.ts'
 import type { Scan } from './scan.ts'
+import { SentLetters } from './sent-letters.ts'
 import { type Owner, Transfer, TransferList } from './transfer.ts'
 
 const deliveryTimeoutMs = 30_000
@@ -31,6 +32,8 @@ export type Requester = Viewer & Owner
 export class Transfers {
   readonly list: TransferList = new TransferList()
   readonly #records: Records
+  /** The end of the last replay of each topic that has one running. */
+  readonly #replaying = new Map<string, Promise<unknown>>()
 
   constructor(records: Records) {
     this.#records = records
@@ -110,12 +113,25 @@ export class Transfers {
   ): Promise<TransferView> {
     await this.#checkCopying(requester, request.to)
     const scan = await this.#completeScan(requester, { ...request.where, also: '' })
+    const { topic } = requester
+    // Refuse the request itself if the replay could not note its progress.
+    if (request.to === undefined)
+      await new SentLetters(this.#records.cluster, topic, request, new Transfer('replay')).load(null)
     const transfer = this.list.start('replay', requester)
     const release = onRevoked?.(() => transfer.cancel())
-    void transfer
-      .run(() => this.#producing(send => this.#replay(scan, requester, request, transfer, send)))
+    // Two replays at once would both send the letters that neither has noted yet.
+    const earlier = this.#replaying.get(topic)
+    const ended = transfer
+      .run(async () => {
+        await earlier
+        await this.#producing(send => this.#replay(scan, requester, request, transfer, send))
+      })
       .finally(release)
-      .then(() => onEnd(transfer.view))
+      .then(() => {
+        if (this.#replaying.get(topic) === ended) this.#replaying.delete(topic)
+        onEnd(transfer.view)
+      })
+    this.#replaying.set(topic, ended)
     return transfer.view
   }
 
@@ -128,12 +144,20 @@ export class Transfers {
   ): Promise<void> {
     await this.#checkCopying(requester, request.to)
     const scan = await this.#completeScan(requester, { ...request.where, also: '' })
-    const replay = (send: Send) => this.#replay(scan, requester, request, transfer, send)
-    await (isPreview ? replay(async () => {}) : this.#producing(replay))
+    const replay = (send: Send | null) => this.#replay(scan, requester, request, transfer, send)
+    await (isPreview ? replay(null) : this.#producing(replay))
     transfer.signal.throwIfAborted()
   }
 
-  async #replay(scan: Scan, requester: Requester, request: ReplayRequest, transfer: Transfer, send: Send) {
+  /** Without `send`, it changes nothing. */
+  async #replay(
+    scan: Scan,
+    requester: Requester,
+    request: ReplayRequest,
+    transfer: Transfer,
+    send: Send | null,
+  ) {
+    const letters = new SentLetters(this.#records.cluster, requester.topic, request, transfer)
     const copier = this.#copier(requester, request, transfer)
     const next = new Map(request.resumeAt.map(({ partition, offset }) => [partition, offset]))
     const stretches = scan.ranges.stretches.map(range => ({
@@ -149,9 +173,9 @@ export class Transfers {
       transfer.signal.throwIfAborted()
       if (damage !== undefined) throw new Error(damage)
       transfer.follow(scan)
-      for await (const { copies, last } of copier.batchesOf(records)) {
+      for await (const { copies, sources, last } of copier.batchesOf(await letters.unsent(records))) {
         transfer.signal.throwIfAborted()
-        await send(copies)
+        await send?.(copies)
         next.set(last.partition, last.offset + 1)
         const resumeAt = [...next].map(([partition, offset]) => ({ partition, offset }))
         Object.assign(transfer.view, {
@@ -159,6 +183,7 @@ export class Transfers {
           resume: { ...request, resumeAt },
         })
         transfer.view.written += copies.length
+        if (send !== null) await letters.note(sources)
       }
       found += records.length
     }

@@ -1,6 +1,6 @@
 import { Hono } from 'hono'
 import { groupIdIn } from '../../api/group-path.ts'
-import { lagQuery, offsetReset, recordToSkip } from '../../api/groups.ts'
+import { jobToSkip, lagQuery, offsetReset, recordToSkip } from '../../api/groups.ts'
 import type { Groups } from '../groups/groups.ts'
 import { body, query } from '../http.ts'
 import { isOpenTo, may } from '../users/permissions.ts'
@@ -26,6 +26,21 @@ export function groupRoutes(groups: Groups) {
       may('write', 'skip record {partition}:{offset} of {topic:topic} for group {group:id}'),
       body(recordToSkip),
       async c => c.json(await groups.skip(groupIdIn(c.req.param('id')), c.req.valid('json'))),
+    )
+    .get('/:id/dead-letters', may('read', 'see the dead-letter topics of group {group:id}'), async c =>
+      c.json(await groups.deadLetterTopics(groupIdIn(c.req.param('id')))),
+    )
+    .post(
+      '/:id/skip-job',
+      may(
+        'write',
+        'skip job {partition}:{offset} of {topic:topic} for group {group:id} {topic:deadLetterTopic=}',
+      ),
+      body(jobToSkip),
+      async c => {
+        await groups.skipJob(groupIdIn(c.req.param('id')), c.req.valid('json'))
+        return c.json({ done: true } as const)
+      },
     )
     .delete(
       '/:id/offsets/:topic',

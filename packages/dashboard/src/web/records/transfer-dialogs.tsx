@@ -72,6 +72,7 @@ export function ReplayRecords(props: {
   const [to, setTo] = useState('')
   const [withoutErrors, setWithoutErrors] = useState(areDeadLetters)
   const [withUncommitted, setWithUncommitted] = useState(false)
+  const [withReplayed, setWithReplayed] = useState(false)
   const { value: topics } = useSearch('topics', to, () =>
     ask(api.topics.$get({ query: { ...topicList, search: to, from: '0', count: '20' } })),
   )
@@ -88,6 +89,7 @@ export function ReplayRecords(props: {
           resumeAt: [],
           withoutErrors,
           withUncommitted,
+          withReplayed,
         }
         await ask(api.topics[':name'].replays.$post({ param: { name: topic }, json }))
         expectTransfer()
@@ -110,7 +112,14 @@ export function ReplayRecords(props: {
       </datalist>
       <div>
         {areDeadLetters ? (
-          <Checkbox label="Remove the error headers" checked={withoutErrors} onChange={setWithoutErrors} />
+          <>
+            <Checkbox label="Remove the error headers" checked={withoutErrors} onChange={setWithoutErrors} />
+            <Checkbox
+              label="Include letters that were replayed before"
+              checked={withReplayed}
+              onChange={setWithReplayed}
+            />
+          </>
         ) : null}
         <Checkbox
           label="Include records of aborted and open transactions"
@@ -120,6 +129,7 @@ export function ReplayRecords(props: {
       </div>
       <p>
         {selected.size === 0 ? `This takes every match in ${topic}, not only the listed ones. ` : ''}
+        {areDeadLetters && !withReplayed ? 'Letters that an earlier replay has sent are left out. ' : ''}
         The copies keep their keys and headers, and get the current time. Every consumer of the target topic
         will receive them. The originals stay in {topic}.
       </p>

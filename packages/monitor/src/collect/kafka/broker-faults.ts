@@ -8,7 +8,6 @@ import type { MetricsPage } from './metrics-page.ts'
 const metricNames: Readonly<Record<FaultKind, string>> = {
   'hanging-transaction': 'vivarium_hanging_transaction',
   'dead-letters-failing': 'vivarium_share_group_dead_letters_failing',
-  'job-failing': 'vivarium_share_group_job_failing',
   'disk-full': 'vivarium_log_directory_full',
   'disk-hung': 'vivarium_log_directory_hung',
   'task-failed': 'vivarium_background_task_failed',

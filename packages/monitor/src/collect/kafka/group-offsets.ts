@@ -1,25 +1,19 @@
+import { Admin, type Cluster, type GroupInfo, KafkaError, type TopicPartition } from '@vivarium/kafka-client'
 import {
-  Admin,
-  type Cluster,
-  type GroupInfo,
-  KafkaError,
-  type PartitionOffset,
-  type TopicPartition,
-} from '@vivarium/kafka-client'
-import { decodeSubscription, groupProgress, offsetsOf } from '@vivarium/kafka-client/internal'
+  decodeSubscription,
+  type GroupPosition,
+  offsetsOf,
+  queueProgress,
+} from '@vivarium/kafka-client/internal'
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import { reportIfBug } from '@vivarium/platform/internal/base'
+import { isReplayGroup } from '../../replay-groups.ts'
 import { nullIfUnavailable } from './broker-clients.ts'
 
 export interface GroupOffsets extends Pick<GroupInfo, 'groupId' | 'type' | 'state' | 'members'> {
   /** The assignor. Missing for a group without members. */
   protocol?: string
-  committed: readonly PartitionOffset[]
-  /**
-   * The first unfinished offsets of a share group, by `partitionKey`. Its `committed` offsets are derived from
-   * its lag, so they lie beyond unfinished records, and vary while producers write.
-   */
-  shareStarts?: ReadonlyMap<string, number>
+  committed: readonly GroupPosition[]
 }
 
 const concurrency = 32
@@ -43,7 +37,9 @@ export async function readGroups(
 ): Promise<{ groups: GroupOffsets[]; deleted: string[]; hasFailed: boolean }> {
   const admin = new Admin(cluster)
   const listed = new Map(
-    (await admin.listGroups({ mayBePartial: true })).map(group => [group.groupId, group]),
+    (await admin.listGroups({ mayBePartial: true }))
+      .filter(({ groupId }) => !isReplayGroup(groupId))
+      .map(group => [group.groupId, group]),
   )
   const groups: GroupOffsets[] = []
   const deleted: string[] = []
@@ -59,13 +55,9 @@ export async function readGroups(
         : (await admin.describeConsumerGroups([groupId]))[0]!
     if (group.state === 'Dead') return void deleted.push(groupId)
     const committed = await (group.type === 'share'
-      ? groupProgress(cluster, groupId)
+      ? queueProgress(cluster, groupId)
       : admin.listConsumerGroupOffsets(groupId))
-    const starts = group.type === 'share' ? await admin.listShareGroupOffsets(groupId) : []
-    const shareStarts = new Map(
-      starts.filter(({ offset }) => offset >= 0).map(start => [partitionKey(start), start.offset]),
-    )
-    groups.push({ ...group, committed, shareStarts })
+    groups.push({ ...group, committed })
   }
   const work = async (waiting: Iterable<string>, untilMs: number) => {
     for (const groupId of waiting) {

@@ -1,24 +1,27 @@
 import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
 import {
+  type GroupPosition,
   groupLag,
   type LogBounds,
-  lagIn,
   type PartitionLag,
   type PresumedOffset,
   partitionsOf,
   topicsReadBy,
+  unfinishedJobs,
 } from '@vivarium/kafka-client/internal'
 import { partitionKey, partitionName } from '@vivarium/kafka-protocol/internal'
 import type { Clock } from '@vivarium/platform'
 import { nullOnFailure } from '@vivarium/platform/internal/base'
 import type { Attempts, GroupRecord } from '../../records.ts'
-import { GroupHistory, type PartitionProgress } from '../../rules/groups/group-history.ts'
+import { GroupHistory, lagOf, type PartitionProgress } from '../../rules/groups/group-history.ts'
 import { LossTracker, type RetainedPartition } from '../../rules/groups/group-losses.ts'
+import { queueSample } from '../../rules/groups/queue-progress.ts'
 import { type PageTls, type ReadPage, readPage } from '../read-page.ts'
 import { DeletedJobs, deletedJobsQuery } from './deleted-jobs.ts'
 import { type GroupOffsets, readGroups, readOffsets, subscribedTopics } from './group-offsets.ts'
 import { countsJobs, jobCounts, jobsQuery } from './job-counts.ts'
 import { OpenTransactions } from './open-transactions.ts'
+import { failingJobsOf } from './queue-records.ts'
 import { ReadableOffsets } from './readable-offsets.ts'
 import { RebalanceCount } from './rebalance-count.ts'
 import { RetentionStarts, retentionStartsQuery } from './retention-starts.ts'
@@ -128,10 +131,9 @@ export class GroupScraper {
       const partitions = topics.flatMap(topic => (unsubscribed.includes(topic) ? [] : byTopic.get(topic)!))
       const rows = groupLag(group, partitions, { starts, ends }, this.#watched.get(group.groupId)?.presumed)
       const presumed = presumedOf(group, rows, ends)
-      const positions = [
-        ...rows.flatMap(({ topic, partition, committed: offset }) =>
-          offset === null ? [] : { topic, partition, offset },
-        ),
+      const committed = new Map(group.committed.map(position => [partitionKey(position), position]))
+      const positions: GroupPosition[] = [
+        ...rows.flatMap(row => committed.get(partitionKey(row)) ?? []),
         ...presumed.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
       ]
       const unknown = rows.reduce((sum, row) => sum + (row.unknown ?? 0), 0)
@@ -198,8 +200,8 @@ export class GroupScraper {
   }
 
   #judge(
-    { groupId, type, state, members, shareStarts }: GroupOffsets,
-    positions: readonly PartitionOffset[],
+    { groupId, type, state, members }: GroupOffsets,
+    positions: readonly GroupPosition[],
     { starts, ends }: LogBounds,
     earlier: ReadonlyMap<string, NonNullable<PartitionProgress['earlier']>>,
     { ts, nowMs }: { ts: number; nowMs: number },
@@ -208,9 +210,11 @@ export class GroupScraper {
       positions.map((position): [string, PartitionProgress] => {
         const key = partitionKey(position)
         const start = starts.get(key)!
-        const end = Math.max(position.offset, start, ends.get(key)!)
+        // The end that belongs to a share group's jobs makes the number of its finished jobs exact.
+        const end = Math.max(position.offset, start, position.queue?.jobs?.end ?? ends.get(key)!)
         const next = this.#readable.of(position)
-        return [key, { committed: position.offset, start, end, next, earlier: earlier.get(key) ?? [] }]
+        const queue = position.queue && queueSample(position, Math.max(start, next ?? 0), end)
+        return [key, { committed: position.offset, start, end, next, queue, earlier: earlier.get(key) ?? [] }]
       }),
     )
     const watched = this.#watched.get(groupId) ?? watch()
@@ -232,9 +236,7 @@ export class GroupScraper {
     const stuckKeys = new Set(watched.history.stuck)
     const allStuck = positions.filter(position => stuckKeys.has(partitionKey(position)))
     const failing = allStuck.filter(position => transactionAt(position) === undefined)
-    const stuck = (failing.length > 0 ? failing : allStuck)
-      .slice(0, maxStuckNamed)
-      .map(({ topic, partition, offset }) => ({ topic, partition, offset }))
+    const stuck = (failing.length > 0 ? failing : allStuck).slice(0, maxStuckNamed).map(stuckAt)
     const written = [...partitions.values()].reduce((sum, { end }) => sum + end, 0)
     const stalledMs = members.length === 0 ? 0 : watched.history.stalledMs(assignments)
     const behind = positions.filter(position => position.offset < partitions.get(partitionKey(position))!.end)
@@ -242,13 +244,12 @@ export class GroupScraper {
     const suspects = verdict === 'stuck' ? stuck : stalledMs > 0 ? behind : []
     const waitsFor = type === 'share' ? undefined : suspects.map(transactionAt).find(Boolean)
     const { trend } = watched.history
-    const retained = positions.map(position => {
-      const offset = shareStarts?.get(partitionKey(position)) ?? position.offset
-      return {
-        ...this.#retained({ ...position, offset }, { starts, ends }, watched, { ts, nowMs }),
-        reportedLost: this.#deletedJobs.take(groupId, position),
-      }
-    })
+    const retained = positions.map(position => ({
+      ...this.#retained(position, { starts, ends }, watched, { ts, nowMs }),
+      reportedLost: this.#deletedJobs.take(groupId, position),
+      unfinished: position.queue?.jobs?.ranges,
+    }))
+    const failingJobs = failingJobsOf(positions, retained)
     const losses = watched.losses.add(retained, members.length > 0, { nowMs, wallMs: ts })
     // An offset outside the log causes no lag, but such a group is not keeping up.
     const isOutside = lag === 0 && (losses.belowStart ?? losses.beyondEnd) !== undefined
@@ -265,6 +266,8 @@ export class GroupScraper {
       verdict: isOutside ? (members.length === 0 ? 'empty' : 'stuck') : verdict,
       ...losses,
       topicLags: topicLagsOf(positions, partitions),
+      ...(type === 'share' && { isQueue: true as const }),
+      ...(failingJobs.length > 0 && { failing: failingJobs }),
       ...(trend !== undefined && { trend }),
       ...(verdict === 'stuck' && { stuck }),
       ...(waitsFor !== undefined && { waitsFor: { ...waitsFor } }),
@@ -371,13 +374,19 @@ function presumedOf(
   })
 }
 
+function stuckAt(position: GroupPosition): NonNullable<GroupRecord['stuck']>[number] {
+  const { topic, partition, offset } = position
+  const [oldest] = unfinishedJobs(position)
+  return { topic, partition, offset, ...(oldest && { offset: oldest.offset, deliveries: oldest.deliveries }) }
+}
+
 function topicLagsOf(
   positions: readonly PartitionOffset[],
   progress: ReadonlyMap<string, PartitionProgress>,
 ) {
   const lags = new Map<string, number>()
   for (const position of positions)
-    lags.set(position.topic, (lags.get(position.topic) ?? 0) + lagIn(progress.get(partitionKey(position))!))
+    lags.set(position.topic, (lags.get(position.topic) ?? 0) + lagOf(progress.get(partitionKey(position))!))
   return Array.from(lags, ([topic, lag]) => ({ topic, lag }))
     .sort((a, b) => b.lag - a.lag)
     .slice(0, maxLaggingNamed)
@@ -392,7 +401,7 @@ function spreadOf(
   const rows = positions.map(({ topic, partition, offset }) => {
     const key = partitionKey({ topic, partition })
     const waitedMs = Math.round(nowMs - (history.waitingSinceMs(key) ?? nowMs))
-    return { topic, partition, offset, waitedMs, lag: lagIn(progress.get(key)!) }
+    return { topic, partition, offset, waitedMs, lag: lagOf(progress.get(key)!) }
   })
   const { topic, partition, lag } = rows.reduce((a, b) => (b.lag > a.lag ? b : a))
   const { lag: _, ...longestWait } = rows.reduce((a, b) => (b.waitedMs > a.waitedMs ? b : a))

@@ -4,6 +4,7 @@ import { Absences } from '../absences.ts'
 import { Arrivals } from './arrivals.ts'
 import { LagTrend } from './lag-trend.ts'
 import { Progress } from './progress.ts'
+import { FinishedJobs, type QueueSample } from './queue-progress.ts'
 
 /** One sample of a group: its committed offsets and the end offsets of the partitions. */
 export interface GroupSample {
@@ -15,7 +16,10 @@ export interface GroupSample {
 }
 
 export interface PartitionProgress {
+  /** The committed offset, or a share group's start offset. */
   committed: number
+  /** Set for a share group. Each job that it finishes counts as a commit. */
+  queue?: QueueSample | undefined
   /** The log start offset. */
   start: number
   end: number
@@ -31,6 +35,11 @@ export interface PartitionProgress {
 interface PartitionHistory {
   progress: Progress
   arrivals: Arrivals
+  finishedJobs: FinishedJobs
+}
+
+export function lagOf({ queue, ...offsets }: PartitionProgress): number {
+  return queue?.unfinished ?? lagIn(offsets)
 }
 
 /** Consumers commit every five seconds by default, so a shorter gap is normal. */
@@ -117,28 +126,35 @@ export class GroupHistory {
     const { ts, partitions } = sample
     this.#firstMs ??= ts
     let lag = 0
+    let allWaiting = 0
     let written = 0
-    let hasMoved = false
+    const moved = new Set<string>()
     let oldestMs = 0
     const known = new Map<string, PartitionHistory>()
     for (const [key, partition] of partitions) {
-      const waiting = lagIn(partition)
-      const unread = partition.end - waiting
+      const { queue, committed, start, end } = partition
+      const waiting = queue?.waiting ?? lagOf(partition)
+      const unread = queue === undefined ? end - waiting : Math.max(committed, start)
       const before = this.#committed.get(key)
-      const isCommit = before !== undefined && before !== partition.committed
       const history = this.#partitions.get(key) ?? {
         progress: new Progress(minPartitionGapMs),
         arrivals: arrivalsSince(partition, unread),
+        finishedJobs: new FinishedJobs(),
       }
-      const { progress, arrivals } = history
-      arrivals.add(ts, partition.end, unread)
-      oldestMs = Math.max(oldestMs, ts - (arrivals.timeOf(unread) ?? ts))
-      progress.add({ ts, waiting, written: partition.end }, isCommit)
+      const { progress, arrivals, finishedJobs } = history
+      const hasFinishedJob = queue !== undefined && finishedJobs.add(queue, end)
+      const isCommit = hasFinishedJob || (before !== undefined && before !== committed)
+      arrivals.add(ts, end, unread)
+      if (waiting > 0)
+        oldestMs = Math.max(oldestMs, ts - (arrivals.timeOf(queue?.firstWaiting ?? unread) ?? ts))
+      progress.add({ ts, waiting, written: end }, isCommit)
       known.set(key, history)
-      lag += waiting
-      written += partition.end
-      if (isCommit) hasMoved = true
+      lag += lagOf(partition)
+      allWaiting += waiting
+      written += end
+      if (isCommit) moved.add(key)
     }
+    const hasMoved = moved.size > 0
     // Reset the trend when the partition count changes, because a new partition's offsets would look like a
     // burst of records.
     if (known.size !== this.#partitions.size) this.#trend.clear()
@@ -148,16 +164,16 @@ export class GroupHistory {
     else if (hasMoved && !this.#hadMembers) this.#commitsWithoutMembers++
     this.#hadMembers = sample.members > 0
     this.#absences.add(ts, sample.members > 0)
-    this.#group.add({ ts, waiting: lag, written }, hasMoved)
-    this.#stuck = new Map(this.#findStuck(sample).map(key => [key, partitions.get(key)!.committed]))
-    const isBetweenCommits = !hasMoved && lag > 0 && this.#group.stalledMs(judgedAfterMs) === 0
+    this.#group.add({ ts, waiting: allWaiting, written }, hasMoved)
+    this.#stuck = new Map(this.#findStuck(sample, moved).map(key => [key, partitions.get(key)!.committed]))
+    const isBetweenCommits = !hasMoved && allWaiting > 0 && this.#group.stalledMs(judgedAfterMs) === 0
     if (!isBetweenCommits) this.#trend.add({ ts, waiting: lag, written })
     const verdict = this.#judge(sample, lag)
     this.#wasStuck = verdict === 'stuck'
     return { verdict, lag, oldestMs: Math.round(oldestMs) }
   }
 
-  #findStuck({ ts, partitions, assignments = [] }: GroupSample): string[] {
+  #findStuck({ ts, partitions, assignments = [] }: GroupSample, moved: ReadonlySet<string>): string[] {
     const isStuckMember = (keys: readonly string[]) => {
       const own = keys.flatMap(key => this.#partitions.get(key)?.progress ?? [])
       const waitingSinceMs = Math.min(...own.map(progress => progress.waitingSinceMs ?? ts))
@@ -166,7 +182,7 @@ export class GroupHistory {
     }
     const ofStuckMembers = new Set(assignments.filter(isStuckMember).flat())
     return [...this.#partitions].flatMap(([key, { progress }]) => {
-      const isStill = this.#stuck.get(key) === partitions.get(key)!.committed
+      const isStill = !moved.has(key) && this.#stuck.get(key) === partitions.get(key)!.committed
       const isStuck = isStill || this.#group.isStuck || progress.isStuck || ofStuckMembers.has(key)
       return isStuck && progress.waitingSinceMs !== null ? [key] : []
     })

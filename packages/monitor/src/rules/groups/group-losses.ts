@@ -18,6 +18,7 @@
  * - A jump of a group without members is a deliberate reset. It is no loss, and it acknowledges earlier
  *   losses.
  */
+import { countJobs, type JobRange } from '@vivarium/kafka-client/internal'
 import type { GroupLosses } from '../../records/clients.ts'
 import type { GroupRecord } from '../../records.ts'
 import type { Moment } from '../lifecycle.ts'
@@ -38,12 +39,14 @@ export interface RetainedPartition {
   retainedMs?: number
   /** The deleted records that a broker has skipped for a share group since the last sample. */
   reportedLost?: number
+  /** The unfinished jobs of a share group, if they are known. Its other records cannot be lost. */
+  unfinished?: readonly JobRange[] | undefined
   sizeBytes?: number | undefined
   /** Returns a setting of the topic, if it is known. */
   setting(key: string): string | undefined
 }
 
-interface Tracked extends Pick<RetainedPartition, 'committed' | 'start' | 'end' | 'waitedMs'> {
+interface Tracked extends Pick<RetainedPartition, 'committed' | 'start' | 'end' | 'waitedMs' | 'unfinished'> {
   /** Every offset below this one has been read, holds no record, or has been counted as lost. */
   settled: number
   /** Set while the group has lost records here, and has not committed past them. */
@@ -105,11 +108,12 @@ export class LossTracker {
           ? this.#follow(before, now, isRunning, wallMs)
           : this.#begin(now, atRecords.has(key))
       tracked.isAtRecord = atRecords.has(key)
+      tracked.unfinished = now.unfinished
       this.#partitions.set(key, tracked)
       if (tracked.settled < now.start && unconfirmed.size < maxTopics) unconfirmed.add(now.topic)
       // A stopped group must not look healthy while its loss awaits confirmation.
       if (tracked.hasGap || (!isRunning && tracked.settled < now.start))
-        belowStart += now.start - now.committed
+        belowStart += unreadBetween(now, now.committed, now.start)
     }
     if (hasMembers || hasCommitted) this.#activeMs = nowMs
     this.#activeMs ??= nowMs - (this.#earlier.inactiveMs ?? inactiveAtFirstSight(partitions, belowStart))
@@ -169,7 +173,7 @@ export class LossTracker {
   #follow(before: Tracked, now: RetainedPartition, isRunning: boolean, wallMs: number): Tracked {
     const { topic, committed, next = committed, start, end } = now
     const step = committed - before.committed
-    const skipped = Math.min(start, committed, before.end) - before.settled
+    const skipped = unreadBetween(before, before.settled, Math.min(start, committed, before.end))
     const isJump =
       isRunning &&
       committed >= start &&
@@ -178,7 +182,7 @@ export class LossTracker {
     const position = Math.max(before.settled, next)
     // The records of a gap have been counted before a broker skips them.
     const reported = before.hasGap ? 0 : (now.reportedLost ?? 0)
-    const records = reported || (isJump ? skipped : before.start - position)
+    const records = reported || (isJump ? skipped : unreadBetween(now, position, before.start))
     if (records > 0)
       this.#lost = {
         records: (this.#lost?.records ?? 0) + records,
@@ -199,6 +203,14 @@ export class LossTracker {
       longestStep: isJump || before.hasGap ? before.longestStep : Math.max(before.longestStep, step),
     }
   }
+}
+
+function unreadBetween(
+  { unfinished }: Pick<RetainedPartition, 'unfinished'>,
+  from: number,
+  to: number,
+): number {
+  return unfinished === undefined ? to - from : countJobs(unfinished, from, to)
 }
 
 const keyOf = ({ topic, partition }: RetainedPartition) => `${topic}-${partition}`
@@ -226,6 +238,11 @@ function inactiveAtFirstSight(partitions: readonly RetainedPartition[], belowSta
   return belowStart > 0
     ? 365 * 24 * 3_600_000
     : partitions.reduce((longest, { waitedMs }) => Math.max(longest, waitedMs), 0)
+}
+
+/** The limit of the retention that is closest to deleting the first unread record. */
+export function nextExpiry(now: RetainedPartition): GroupLosses['expiry'] {
+  return canLose(now) ? expiriesOf(now).sort((a, b) => b.share - a.share)[0] : undefined
 }
 
 /** Estimates when each limit of the retention reaches the first unread record, if the group does not move. */

@@ -1,6 +1,6 @@
 import type { GroupRecord } from '../../records.ts'
 import { type Affected, harm, onceFiring, type Tense } from '../relations.ts'
-import { type Declaration, type Rule, rule } from '../rule.ts'
+import { counted, type Declaration, howOften, type Rule, rule } from '../rule.ts'
 import { listsOf } from './group-lists.ts'
 import { harmlessLag, isLosingGround, lagAdvice, moreCapacity } from './lag-advice.ts'
 import type { Rebalance } from './rebalances.ts'
@@ -44,8 +44,10 @@ function groupsThat(
           const wait = group.verdict === 'empty' ? undefined : waitOf(group, view)
           const state =
             wait === undefined ? summarize(group) : `waits for ${wait.text}, with a lag of ${group.lag}`
-          const record = wait === undefined && verdict === 'stuck' ? group.stuck?.[0] : undefined
-          const advice = wait?.advice ?? (record && adviceIfUnassigned(group, record))
+          const stuck = wait === undefined && verdict === 'stuck' ? group.stuck?.[0] : undefined
+          const record = stuck && { topic: stuck.topic, partition: stuck.partition, offset: stuck.offset }
+          const advice =
+            wait?.advice ?? (record && (group.isQueue ? stuckQueueAdvice : adviceIfUnassigned(group, record)))
           return {
             labels: { group: group.group },
             summary: `Group ${group.group} ${state}`,
@@ -56,6 +58,19 @@ function groupsThat(
           }
         }),
   })
+}
+
+const stuckQueueAdvice =
+  'The workers hang, or fail on every job. Look at their logs, and at the services that they depend on. `vivarium queues failing` lists the jobs that fail. Do not reset the offsets, which would drop unfinished jobs and repeat finished ones.'
+
+function stuckInWords({ lag, members, isQueue, stuck: [first] = [] }: GroupRecord): string {
+  const state = `${members === 0 ? 'has lost its members, and is still' : 'is'} stuck`
+  if (first === undefined) return `${state} with a lag of ${lag}`
+  const place = `offset ${first.offset} of ${first.topic}-${first.partition}`
+  if (!isQueue) return `${state} at ${place} with a lag of ${lag}`
+  const deliveries =
+    first.deliveries === undefined ? '' : `, which has been delivered ${howOften(first.deliveries)}`
+  return `${state} with ${counted(lag, 'unfinished job')}. The oldest is ${place}${deliveries}`
 }
 
 function adviceIfUnassigned(
@@ -90,11 +105,10 @@ function offsetThrough(group: GroupRecord | undefined, rebalances: readonly Reba
 export const groupRules: readonly Rule[] = [
   groupsThat('stuck', {
     name: 'ConsumerStuck',
-    when: 'a group with a lag of more than `records` records has a member that has not committed for 5 minutes, or a partition that has had no commit for 10 minutes. The pause must also be 3 times the usual interval between commits. Until 3 intervals have been observed, the pause must last at least 6 minutes',
+    when: 'a group with a lag of more than `records` records has a member that has not committed for 5 minutes, or a partition that has had no commit for 10 minutes. The pause must also be 3 times the usual interval between commits. Until 3 intervals have been observed, the pause must last at least 6 minutes. In a share group, each finished job counts as a commit, and a few jobs that keep failing while others succeed do not count as lag',
     severity: 'critical',
     forSeconds: 30,
-    summarize: ({ lag, members, stuck: [first] = [] }) =>
-      `${members === 0 ? 'has lost its members, and is still' : 'is'} stuck${first === undefined ? '' : ` at offset ${first.offset} of ${first.topic}-${first.partition}`} with a lag of ${lag}`,
+    summarize: stuckInWords,
     causes: [],
     impact: harm(
       60,

@@ -8,14 +8,14 @@ import { listsOf } from './group-lists.ts'
 const hourMs = 3_600_000
 
 /** Leaves out abandoned groups, and the throwaway groups of console consumers that have exited. */
-function groupsInUse({ groups }: View, abandonedHours: number): GroupRecord[] {
+export function groupsInUse({ groups }: View, abandonedHours: number): GroupRecord[] {
   return listsOf(groups).behind.filter(
     ({ group, members, inactiveMs = 0 }) =>
       members > 0 || (inactiveMs < abandonedHours * hourMs && !/^console-consumer-\d+$/.test(group)),
   )
 }
 
-function timeLeft(ms: number): string {
+export function timeLeft(ms: number): string {
   if (ms < 1_000) return 'at any moment'
   if (ms < 120_000) return `in about ${counted(Math.round(ms / 1000), 'second')}`
   return ms < 2 * hourMs

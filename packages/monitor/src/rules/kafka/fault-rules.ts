@@ -60,26 +60,6 @@ export const faultRules: readonly Rule[] = [
     }),
   ),
   faultRule(
-    'job-failing',
-    {
-      name: 'JobKeepsFailing',
-      when: 'a share group without a delivery limit has delivered a record ten times, and no worker has finished it',
-      severity: 'warning',
-      forSeconds: 60,
-      // A broker reports nothing while all workers of the group are restarting.
-      keepSeconds: 120,
-      causes: [],
-      impact: null,
-      silencedBy: 'own process',
-      advice:
-        "The job is kept and retried, but its partition stalls after 2,000 further records. Look for the cause in the workers' logs. If the job can never succeed, run the command in the summary. It gives the group a dead letter queue, to which every job moves that has failed five times, so no job is lost. To drop such jobs instead, set `share.delivery.count.limit` for the group.",
-    },
-    ({ group = '', topic = '', partition = '', offset }) => ({
-      labels: { group, topic, partition },
-      summary: `Share group ${group} keeps retrying offset ${offset} of ${topic}-${partition}. To move it aside: ${deadLetterCommand(group, topic)}`,
-    }),
-  ),
-  faultRule(
     'disk-full',
     {
       name: 'DiskReserveReached',
@@ -224,13 +204,3 @@ export const faultRules: readonly Rule[] = [
     () => ({ labels: {}, summary: 'A backup has failed, and the cluster has never been backed up' }),
   ),
 ]
-
-/** Gives a share group a dead letter queue. A delivery limit alone would drop every job of a later outage too. */
-function deadLetterCommand(group: string, topic: string): string {
-  const server = '--bootstrap-server HOST:PORT'
-  const configs = `errors.deadletterqueue.topic.name=dlq.${topic},errors.deadletterqueue.copy.record.enable=true`
-  return [
-    `kafka-topics.sh ${server} --create --if-not-exists --topic dlq.${topic} --config errors.deadletterqueue.group.enable=true`,
-    `kafka-configs.sh ${server} --alter --group '${group.replaceAll("'", "'\\''")}' --add-config ${configs}`,
-  ].join(' && ')
-}

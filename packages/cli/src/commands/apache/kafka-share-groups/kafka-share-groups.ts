@@ -1,5 +1,7 @@
-import { applyReset, planReset } from '@vivarium/jobs/internal'
+import { applyReset, planReset, queueEffect } from '@vivarium/jobs/internal'
 import { Admin, type Cluster, type ShareGroupInfo } from '@vivarium/kafka-client'
+import { queueProgress } from '@vivarium/kafka-client/internal'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import { readAhead } from '@vivarium/platform/internal/base'
 import type { CommandIo } from '../../../io.ts'
 import { withCluster } from '../../../kafka-tools/client-properties.ts'
@@ -22,6 +24,7 @@ import { namedPartitions } from '../../../kafka-tools/words.ts'
 import { type CommonOption, type Options, UsageError } from '../../../tool/options.ts'
 import type { Output } from '../../../tool/output.ts'
 import { ToolError, tool } from '../../../tool/tool.ts'
+import { jobAction, jobActions, jobOptions, noteFailingJobs, resetInWords } from './queue-actions.ts'
 import { printMembers, printProgress, printStates } from './share-group-tables.ts'
 
 const spec = {
@@ -39,11 +42,18 @@ const spec = {
   },
   short: {
     ...groupGrammar,
-    notes: 'A reset needs --execute or --dry-run. Without --topic, it covers all topics of the group.',
+    about: 'List, describe, delete and reset share groups (queues), and get past a job that keeps failing.',
+    plainWords: { ...groupGrammar.plainWords, actions: [...actions, ...jobActions] },
+    options: { ...groupGrammar.options, ...jobOptions },
+    translate: (given: Options) =>
+      given.among(jobActions).length > 0 ? given : groupGrammar.translate(given),
+    notes:
+      'A reset needs --execute or --dry-run. Without --topic, it covers all topics of the group.\nIt drops the unfinished jobs before the new offset, and repeats the finished ones after it.\nTo get past one job, use: vivarium queues move-job GROUP --job TOPIC-PARTITION@OFFSET',
     name: 'vivarium queues',
     examples: [
       'vivarium queues list --state',
       'vivarium queues describe thumbnails',
+      'vivarium queues failing thumbnails',
       'vivarium queues reset-offsets thumbnails --topic uploads --to-earliest --execute',
     ],
   },
@@ -65,11 +75,17 @@ const states = ['Empty', 'Stable', 'Dead']
 export const run = tool<Name>(
   spec,
   async (options, io, out) => {
-    const action = options.action(actions, '--list, --describe, --delete, --reset-offsets, --delete-offsets.')
+    const retryForMs = options.integer('timeout', { min: 1 }) ?? 30_000
+    const action = io.isShortName
+      ? (options as Options).action([...actions, ...jobActions])
+      : options.action(actions, '--list, --describe, --delete, --reset-offsets, --delete-offsets.')
+    if (action === 'failing' || action === 'move-job' || action === 'drop-job')
+      return withCluster(options, io, jobAction(action, options as Options, out), { retryForMs })
+    const all: Options = options
+    all.refuseWith(action, ['job', 'dead-letter-topic'])
     const problem = problemOf(action, options)
     if (problem !== null) throw new UsageError(`Option [${action}] ${problem}`)
     refuseIdleFilters(options)
-    const retryForMs = options.integer('timeout', { min: 1 }) ?? 30_000
     return withCluster(options, io, cluster => handlers[action](cluster, options, io, out), { retryForMs })
   },
   (message, io) => io.stdout.write(`\nError: ${message}\n`),
@@ -132,7 +148,12 @@ const handlers: Record<
         return { state, print: () => printStates(group, coordinator, isVerbose, out) }
       }
       const offsets = await admin.listShareGroupOffsets(id)
-      return { state, print: () => printProgress(id, offsets, isVerbose, out) }
+      const notice = io.isShortName ? await noteFailingJobs(cluster, id, options as Options) : null
+      const print = () => {
+        printProgress(id, offsets, isVerbose, out)
+        if (notice !== null) out.notice(notice)
+      }
+      return { state, print }
     }
     for await (const [id, { state, print }] of readAhead(await groupIds(cluster, options), read)) {
       if (state === 'Dead') {
@@ -170,6 +191,7 @@ const handlers: Record<
     const id = options.required('group')
     const [{ state }] = await new Admin(cluster).describeShareGroups([id])
     if (state !== 'Empty' && state !== 'Dead') throw new ToolError(`Share group '${id}' is not empty.`)
+    const before = io.isShortName && state !== 'Dead' ? await queueProgress(cluster, id) : []
     const partitions = options.has('topic')
       ? await namedPartitions(cluster, options.values('topic'))
       : await new Admin(cluster).listShareGroupOffsets(id)
@@ -178,8 +200,17 @@ const handlers: Record<
       io.stderr.write(`${message}\n`),
     )
     if (options.has('execute')) await applyReset(cluster, { id, isShare: true }, changes)
-    const results = changes.map(({ topic, partition, offset }) => ({ group: id, topic, partition, offset }))
+    const positions = new Map(before.map(position => [partitionKey(position), position]))
+    const effects = changes.map(change => queueEffect(positions.get(partitionKey(change)), change))
+    const results = changes.map(({ topic, partition, offset }, at) => ({
+      group: id,
+      topic,
+      partition,
+      offset,
+      ...(io.isShortName && effects[at]),
+    }))
     printNewOffsets(results, out)
+    if (io.isShortName) out.notice(resetInWords(effects, options.has('execute')))
     return 0
   },
 

@@ -53,6 +53,7 @@ export function ResetOffsets({ group }: { group: GroupDetails }) {
         <p>
           The group has {counted(members.length, 'member')}. Stop them first: Kafka resets only the offsets of
           an empty group.
+          {group.isQueue ? ' To get past a job that keeps failing, move or drop that job instead.' : ''}
         </p>
       </Note>
     )
@@ -115,7 +116,14 @@ function numberIn(typed: string, to: OffsetReset['to']): number | null {
   return Number.isFinite(value) ? Math.trunc(value) : null
 }
 
-function Preview({ moves }: { moves: readonly OffsetMove[] }) {
+function jobsInWords(moves: readonly OffsetMove[]): string {
+  const bound = moves.every(({ jobs }) => jobs!.isExact) ? '' : 'up to '
+  const sum = (field: 'dropped' | 'repeated') => moves.reduce((total, { jobs }) => total + jobs![field], 0)
+  const reason = bound === '' ? '' : ' The brokers do not tell which jobs are finished.'
+  return `This drops ${bound}${counted(sum('dropped'), 'unfinished job')}, and repeats ${bound}${counted(sum('repeated'), 'finished job')}.${reason}`
+}
+
+function recordsInWords(moves: readonly OffsetMove[]): string {
   const sum = (pick: (by: number) => number) =>
     moves.reduce((total, { from, to }) => total + Math.max(0, pick(to - (from ?? to))), 0)
   const again = sum(by => -by)
@@ -129,11 +137,14 @@ function Preview({ moves }: { moves: readonly OffsetMove[] }) {
       ? ''
       : `${counted(uncommitted.length, 'partition')} without a committed offset will get one${passed === 0 ? '' : `, which skips up to ${counted(passed, 'record')}`}`,
   ].filter(text => text !== '')
+  return effects.length === 0 ? 'Nothing changes: the group is there already.' : `${effects.join(', ')}.`
+}
+
+function Preview({ moves }: { moves: readonly OffsetMove[] }) {
+  const isQueue = moves.some(({ jobs }) => jobs !== undefined)
   return (
     <>
-      <p>
-        {effects.length === 0 ? 'Nothing changes: the group is there already.' : `${effects.join(', ')}.`}
-      </p>
+      <p>{isQueue ? jobsInWords(moves) : recordsInWords(moves)}</p>
       <div class="preview">
         <Table
           isPlain
@@ -143,6 +154,8 @@ function Preview({ moves }: { moves: readonly OffsetMove[] }) {
             ['Partition', row => row.partition],
             ['From', row => count(row.from), 'number'],
             ['To', row => count(row.to), 'number'],
+            isQueue && ['Dropped', row => count(row.jobs!.dropped), 'number'],
+            isQueue && ['Repeated', row => count(row.jobs!.repeated), 'number'],
           ]}
         />
       </div>

@@ -1,4 +1,4 @@
-import type { GroupDetails, GroupMemberView } from '../../../api/groups.ts'
+import type { GroupDetails, GroupMemberView, GroupPartition } from '../../../api/groups.ts'
 import type { PastGroup } from '../../../api/history.ts'
 import { alertsOf, lagRules } from '../../chart-marks.ts'
 import { type Asked, api, ask, useAnswer } from '../../client.ts'
@@ -71,7 +71,6 @@ export function Group({ id }: { id: string }) {
       )}
       {group === null ? null : <Unsubscribed group={group} />}
       {group === null ? null : <Reasons group={group} />}
-      {group?.isQueue ? <Jobs group={group} /> : null}
       {group === null ? null : <Details group={group} />}
     </>
   )
@@ -113,7 +112,10 @@ function Reasons({ group }: { group: GroupDetails }) {
     <>
       <Figures
         figures={{
-          Lag: countAtLeast(look?.lag ?? sumOf(subscribedOf(group)), isPartial(subscribedOf(group))),
+          [group.isQueue ? 'Unfinished jobs' : 'Lag']: countAtLeast(
+            (group.isQueue ? undefined : look?.lag) ?? sumOf(subscribedOf(group)),
+            isPartial(subscribedOf(group)),
+          ),
           'Time lag': !look?.lag && isPartial(subscribedOf(group)) ? '–' : timeLagOf(look),
           Trend: <LagTrend look={look} />,
           'Catches up': catchUpOf(look),
@@ -130,6 +132,7 @@ function Reasons({ group }: { group: GroupDetails }) {
       {stalledPartitions(group).map(position => (
         <NextRecord key={`${position.topic}-${position.partition}`} group={group} position={position} />
       ))}
+      {group.isQueue ? <Jobs group={group} /> : null}
       <h2>{chosen?.text ?? 'Last hour'}</h2>
       <EventStrip subject={group.id} liveMs={3_600_000} />
       <GroupCharts id={group.id} {...history} />
@@ -186,6 +189,12 @@ function lastHour(): { from: string; to: string } {
   return { from: String(now - 3_600_000), to: String(now) }
 }
 
+function oldestJobIn({ queue }: GroupDetails, { topic, partition, committed, lag }: GroupPartition): string {
+  const job = queue?.oldest.find(oldest => oldest.topic === topic && oldest.partition === partition)
+  if (job === undefined) return lag === 0 ? 'none' : count(committed)
+  return `${count(job.offset)} (${count(job.deliveries)} ${job.deliveries === 1 ? 'delivery' : 'deliveries'})`
+}
+
 function Details({ group }: { group: GroupDetails }) {
   const most = Math.max(1, ...group.partitions.map(partition => partition.lag ?? 0))
   const slowest = slowestMember(group)
@@ -200,7 +209,7 @@ function Details({ group }: { group: GroupDetails }) {
     <>
       <h2>Partitions</h2>
       {group.partitions.length === 0 ? (
-        <Empty text="The group has no committed offsets yet." />
+        <Empty text={`The group has no ${group.isQueue ? 'start' : 'committed'} offsets yet.`} />
       ) : (
         <Scroll label="Partitions">
           <table>
@@ -208,10 +217,10 @@ function Details({ group }: { group: GroupDetails }) {
               <tr>
                 <th>Partition</th>
                 <th class="wide">Consumer</th>
-                <th class="number">Committed offset</th>
+                <th class="number">{group.isQueue ? 'Oldest unfinished job' : 'Committed offset'}</th>
                 <th class="number wide">Log end offset</th>
-                <th class="number">Lag</th>
-                <th class="number wide">Time lag</th>
+                <th class="number">{group.isQueue ? 'Unfinished jobs' : 'Lag'}</th>
+                <th class="number wide">{group.isQueue ? 'Age of the oldest' : 'Time lag'}</th>
                 <th class="bar-column wide">Share</th>
                 {maySkip ? (
                   <th>
@@ -245,7 +254,7 @@ function Details({ group }: { group: GroupDetails }) {
                         </span>
                       )}
                     </td>
-                    <td class="number">{count(committed)}</td>
+                    <td class="number">{group.isQueue ? oldestJobIn(group, position) : count(committed)}</td>
                     <td class="number wide">{count(end)}</td>
                     <td class="number">{countAtLeast(lag, unknown !== 0)}</td>
                     <td class="number wide">{oldestMs === null ? '–' : span(nowMs.value - oldestMs)}</td>

@@ -66,7 +66,7 @@ export function NextRecord({ group, position }: { group: GroupDetails; position:
   )
 }
 
-function Excerpt({ record: { key, value } }: { record: RecordView }) {
+export function Excerpt({ record: { key, value } }: { record: RecordView }) {
   return (
     <p class="mono">
       <ContentLine content={key} /> <span class="soft">→</span> <ContentLine content={value} />
