@@ -92,7 +92,8 @@ test('transactions are counted while they delay consumers, and while they cannot
       () => `${waiting()} instead of ${expected}:\n${servers.log()}`,
     )
   await servers.createTopic('copies', other)
-  await producer.send([{ topic: 'copies', value: 'x' }])
+  // A replay writes old records, which do not make its transaction late.
+  await producer.send([{ topic: 'copies', value: 'x', timestampMs: Date.now() - 86_400_000 }])
   const stored = (name: string) => metricOf(servers.brokers.get(other)!, `kafka_server_${name}`)
   assert.equal(stored('addpartitionstotxnmanager_verificationtimems_count'), 1)
   assert.equal(stored('replicamanager_partitionswithlatetransactionscount'), 0)

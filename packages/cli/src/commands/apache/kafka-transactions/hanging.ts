@@ -24,7 +24,17 @@ export async function hangingTransactions(
   const areKnown = await readEach(suspects, suspect =>
     isKnown(cluster, suspect, idOf.get(suspect.producerId)),
   )
-  return suspects.filter((_, at) => !areKnown[at]).sort(byTopicAndPartition)
+  const unknown = suspects.filter((_, at) => !areKnown[at])
+  if (unknown.length === 0) return []
+  // A replay writes old timestamps, so a suspect may be a young transaction that has ended in the meantime.
+  const open = new Set(
+    (await new Admin(cluster).describeProducers(partitions, { broker })).map(transactionKey),
+  )
+  return unknown.filter(suspect => open.has(transactionKey(suspect))).sort(byTopicAndPartition)
+}
+
+function transactionKey({ topic, partition, producerId, openSince }: ProducerInfo): string {
+  return `${topic} ${partition} ${producerId} ${openSince}`
 }
 
 /** Whether the coordinator still has this partition in the producer's transaction, which it will then end. */
