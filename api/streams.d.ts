@@ -152,6 +152,11 @@ export interface DrivenRecord<K, V> {
     readonly headers: readonly $kafka_client.Header[];
 }
 export type DropReason = (typeof dropReasons)[number];
+export interface Ending {
+    readonly isFinal: boolean;
+    emitNext?(newestMs: number): boolean;
+    finish?(newestMs: number): void;
+}
 export interface Entry<K, V> {
     readonly key: K;
     readonly value: V;
@@ -380,7 +385,7 @@ export interface RemoteTable<K, V> {
     changes(signal?: AbortSignal): AsyncIterable<Entry<K, V | null>>;
 }
 export type Results<K, V> = Iterable<readonly [K, V]> | undefined;
-export type Risk = 'different-partitioners' | 'split-keys' | 'expiring-global-tables' | 'rewound-offsets';
+export type Risk = 'different-partitioners' | 'split-keys' | 'expiring-global-tables' | 'rewound-offsets' | 'recreated-tables' | 'closed-windows';
 export interface Row {
     readonly value: unknown;
     readonly timestampMs: number;
@@ -435,6 +440,7 @@ export interface Staleness {
 }
 export interface StartOptions extends $kafka_client.ClusterOptions {
     guarantee?: 'at-least-once' | 'exactly-once';
+    untilEnd?: boolean;
     state?: 'memory' | {
         folder: string;
     };
@@ -464,6 +470,7 @@ export declare class StateStore {
     inBatches(from: Id, to: Id): Generator<readonly [Id, Buffer]>;
     scan(from: Id, to: Id): Generator<readonly [Id, Buffer]>;
     buckets(): Id[];
+    firstBucketFrom(from: Id): Id | undefined;
     isEmpty(): boolean;
     expireBefore(id: Id): void;
     get pending(): {
@@ -487,9 +494,12 @@ export declare class StepClock {
     holdOutput(earliestResultAt: (nowMs: number) => number): void;
 }
 export interface StepTime {
+    readonly isHeld: boolean;
     addClockTimer(timer: Timer, clock: StepClock): void;
     clock(node: Node): StepClock;
     dropLate(node: Node, key: unknown, value: unknown, windows?: number, input?: number): void;
+    countLate(node: Node): void;
+    onEnd(node: Node, ending: Ending): void;
     onLate(node: Node, handler: Handler, inputs?: readonly number[]): void;
     probe(node: Node): Probe | undefined;
     arrivalMs(node: Node): number;
@@ -511,6 +521,7 @@ export interface StoreSpec {
     readonly key: $kafka_client.Format<unknown>;
     readonly value: $kafka_client.Format<unknown>;
     readonly retentionMs: number;
+    readonly extendedRetentionMs?: number;
     readonly advanceMs?: number;
     readonly sizeMs?: number;
     readonly changelog: string;
@@ -585,6 +596,12 @@ export type StreamsEvent = {
 } | {
     readonly type: 'retrying';
     readonly error: Error;
+    readonly rollbacks?: number;
+} | {
+    readonly type: 'progress';
+    readonly read: number;
+    readonly total: number;
+    readonly phase: 'reading' | 'finishing' | 'done';
 } | {
     readonly type: 'warning';
     readonly message: string;
@@ -650,13 +667,15 @@ export interface TaskContext {
     readonly wallClockMs: number;
     readonly readUntilMs: number;
     readonly partition: number;
+    readonly nodes: readonly Node[];
+    readonly incompleteStores: ReadonlySet<string>;
     readonly isStrict: boolean;
     store(spec: StoreSpec): StateStore;
     view(node: Node): View;
     send(topic: string, key: Uint8Array | null, value: Uint8Array | null, partitioning?: Partitioning, timestampMs?: number, headers?: readonly $kafka_client.Header[]): void;
     keep(): KeptRecord;
     calls(limits: CallLimits, step: string): Calls;
-    drop(reason: 'late' | 'no-key' | 'no-value'): void;
+    drop(reason: 'no-key' | 'no-value'): void;
     fail(error: unknown): void;
     addTimer(timer: Timer): void;
     readonly time: StepTime;
@@ -774,6 +793,7 @@ export interface Work {
     readonly standby: readonly string[];
     readonly warmup: readonly string[];
     readonly shape: readonly Part[];
+    readonly runId?: number | undefined;
     readonly owners: Readonly<Record<string, string | null>>;
     readonly standbys?: Readonly<Record<string, readonly string[]>>;
     readonly producers?: readonly string[];

@@ -1,6 +1,8 @@
 import { channel } from 'node:diagnostics_channel'
 import { stackWithCauses } from '@vivarium/kafka-client/internal'
+import { clearProgress, showProgress } from './runtime/bounded/progress-line.ts'
 import type { StartOptions, StreamsEvent } from './runtime/options.ts'
+import { isLogged } from './runtime/rollbacks.ts'
 
 /** How far event time has advanced in all inputs of a task, and the input that holds it back. */
 export interface TaskWatermark {
@@ -49,8 +51,10 @@ export function report(applicationId: string, event: StreamsEvent, options: Star
   onEvent?.(event)
   diagnostics.event.publish({ applicationId, event })
   if (onEvent !== undefined || logger === false) return
+  if (event.type === 'progress') return showProgress(applicationId, event, options)
   const warning = warningOf(event, options)
   if (warning === null) return
+  clearProgress(options)
   const message = `stream application ${applicationId}: ${warning}`
   if (logger !== undefined) logger.warn(message)
   else if (!diagnostics.event.hasSubscribers) process.emitWarning(message, 'StreamsWarning')
@@ -60,6 +64,8 @@ export function report(applicationId: string, event: StreamsEvent, options: Star
 const failedRecords = new WeakMap<StartOptions, number>()
 
 function warningOf(event: StreamsEvent, options: StartOptions): string | null {
+  if (event.type === 'retrying' && isLogged(event.rollbacks))
+    return `goes back to its last commit, and repeats the work since then: ${event.error.message}`
   if (event.type !== 'record-failed') return event.type === 'warning' ? event.message : null
   const count = (failedRecords.get(options) ?? 0) + 1
   failedRecords.set(options, count)

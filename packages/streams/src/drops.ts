@@ -1,3 +1,4 @@
+import { roughDuration } from '@vivarium/platform/internal/base'
 import type { RecordInfo } from './record-info.ts'
 
 export const dropReasons = ['late', 'future', 'no-key', 'no-value'] as const
@@ -21,32 +22,51 @@ export const maxClockSkewMs = 5_000
 
 const limitFutureTimes = "set the option maxTimestampAhead, such as '1h', to drop such records"
 
-/**
- * Returns a warning that explains why a record is dropped. `newest` is the position of the record that set
- * the stream time; null if the stream time was set before this task started.
- */
-export function dropWarning(
-  reason: DropReason,
-  record: RecordInfo,
-  time: { streamTimeMs: number; newest: Position | null; wallClockMs: number },
-): string {
-  if (reason === 'no-key' || reason === 'no-value')
-    return `drops records that lack a ${reason.slice(3)} for a join or an aggregation, such as ${nameOf(record)}`
-  const example = `such as ${nameOf(record)}, dated ${dateOf(record.timestampMs)}`
-  if (reason === 'future')
-    return `drops records dated later than maxTimestampAhead allows, ${example}. Check the clock of their producer`
-  const { streamTimeMs, newest, wallClockMs } = time
+/** Returns a warning that explains why a record is dropped. */
+export function dropWarning(reason: Exclude<DropReason, 'late'>, record: RecordInfo): string {
+  return reason === 'future'
+    ? `drops records dated later than maxTimestampAhead allows, such as ${nameOf(record)}, dated ${dateOf(record.timestampMs)}. Check the clock of their producer`
+    : `drops records that lack a ${reason.slice(3)} for a join or an aggregation, such as ${nameOf(record)}`
+}
+
+/** A record that a step has dropped as late. */
+export interface LateRecord extends Position {
+  readonly step: string
+  readonly timestampMs: number
+  /** The time of the step. */
+  readonly nowMs: number
+}
+
+const lateCures =
+  'To count such records, give the step a longer grace. To load old data in any order, reset the application, and start it with untilEnd: true'
+
+/** `newest` is the position of the record that has set the step's time, if that is known. */
+export function lateWarning(late: LateRecord, newest: Position | null, wallClockMs: number): string {
   const since = newest === null ? '' : ` since ${nameOf(newest)}`
   const fix =
-    streamTimeMs - wallClockMs > 60_000
+    late.nowMs - wallClockMs > 60_000
       ? `That is in the future: ${limitFutureTimes}, and reset the application (kafka-streams-application-reset.sh)`
-      : "To accept later records, raise the window's grace"
-  return `drops records as late, ${example}: stream time is ${dateOf(streamTimeMs)}${since}. ${fix}`
+      : lateCures
+  return `${lateText(late)}: stream time is ${dateOf(late.nowMs)}${since}. ${fix}`
 }
 
 /** Returns a warning about a record that is late because an earlier record has jumped ahead. */
-export function jumpWarning(late: RecordInfo, jump: Position & { timestampMs: number }): string {
-  return `drops records as late, such as ${nameOf(late)}, dated ${dateOf(late.timestampMs)}: time has jumped to ${dateOf(jump.timestampMs)} with ${nameOf(jump)}. Check the clock of its producer. To guard against such records, set the option maxTimestampAhead to less than the jump, or raise the window's grace`
+export function jumpWarning(
+  late: LateRecord,
+  jump: Position & { timestampMs: number },
+  wallClockMs: number,
+): string {
+  // A jump within the past may be right, as when the records after it come from a shipper that was down.
+  const doubt =
+    jump.timestampMs > wallClockMs
+      ? 'That is in the future, so check the clock of its producer, and'
+      : `${lateCures}. If the timestamp of that record is wrong,`
+  return `${lateText(late)}: time has jumped to ${dateOf(jump.timestampMs)} with ${nameOf(jump)}. ${doubt} set the option maxTimestampAhead to less than the jump`
+}
+
+function lateText(late: LateRecord): string {
+  const behind = roughDuration(Math.max(0, late.nowMs - late.timestampMs))
+  return `drops records as late, such as ${nameOf(late)}, dated ${dateOf(late.timestampMs)}, which is ${behind} behind step ${late.step}`
 }
 
 export function reopenedWarning(step: string): string {

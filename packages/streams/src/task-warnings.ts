@@ -1,5 +1,12 @@
-import { type DropReason, dropWarning, jumpWarning, suspiciousAheadMs } from './drops.ts'
-import type { RecordInfo } from './record-info.ts'
+import {
+  type DropReason,
+  dropWarning,
+  jumpWarning,
+  type LateRecord,
+  lateWarning,
+  suspiciousAheadMs,
+} from './drops.ts'
+import { LateNotes } from './late-notes.ts'
 import type { Node, TaskContext } from './step.ts'
 import type { TaskWatermarks } from './time/task-watermarks.ts'
 
@@ -7,8 +14,8 @@ import type { TaskWatermarks } from './time/task-watermarks.ts'
 const warningIntervalMs = 600_000
 
 /** The parts of a task that its warnings describe. */
-interface Subject extends Pick<TaskContext, 'at' | 'wallClockMs' | 'streamTimeMs' | 'time'> {
-  readonly notes: ReadonlyMap<string, { value: number }>
+interface Subject
+  extends Pick<TaskContext, 'at' | 'wallClockMs' | 'streamTimeMs' | 'time' | 'note' | 'nodes'> {
   readonly watermarks: TaskWatermarks
 }
 
@@ -20,11 +27,17 @@ export class TaskWarnings {
   readonly #host: { warn(message: string): void }
   readonly #warnedAtMs = new Map<string, number>()
   /** The last record that was dropped as late without a known cause. */
-  #unexplained: { step: Node; record: RecordInfo } | null = null
+  #unexplained: { step: Node; record: LateRecord } | null = null
+  readonly #lateNotes: LateNotes
 
   constructor(task: Subject, host: { warn(message: string): void }) {
     this.#task = task
     this.#host = host
+    const timed = task.nodes.filter(({ operator }) => operator.time !== undefined || operator.joinsTables)
+    this.#lateNotes = new LateNotes(
+      task,
+      timed.map(({ name }) => name),
+    )
   }
 
   warn(kind: string, message: () => string): void {
@@ -34,26 +47,24 @@ export class TaskWarnings {
     this.#host.warn(message())
   }
 
-  /** Warns of the current record. `stepTimeMs` is the time of the step that drops it, if that is known. */
-  dropped(reason: DropReason, stepTimeMs?: number): void {
-    const task = this.#task
-    const { wallClockMs } = task
-    const isAhead = reason === 'late' && task.streamTimeMs > wallClockMs + suspiciousAheadMs
-    this.warn(isAhead ? 'late since the future' : reason, () => {
-      // Steps keep their own stream time, which outlives the task.
-      const noted = task.notes.entries().map(([name, { value }]) => (name.endsWith(' time') ? value : -1))
-      const streamTimeMs = stepTimeMs ?? Math.max(task.streamTimeMs, ...noted)
-      const newest = streamTimeMs === task.streamTimeMs ? this.newest : null
-      return dropWarning(reason, task.at, { streamTimeMs, newest, wallClockMs })
-    })
+  /** Warns of the current record. */
+  dropped(reason: Exclude<DropReason, 'late'>): void {
+    this.warn(reason, () => dropWarning(reason, this.#task.at))
   }
 
-  /** Warns that the current record is late for a step. */
+  /** Reports that the current record is late for a step. */
   late(step: Node): void {
-    if (this.#blamesJump(step, this.#task.at)) return
-    const { topic, partition, offset, timestampMs } = this.#task.at
-    this.#unexplained = { step, record: { topic, partition, offset, timestampMs, headers: [] } }
-    this.dropped('late', this.#task.time.clock(step).nowMs)
+    const { at, time, streamTimeMs, wallClockMs } = this.#task
+    const { topic, partition, offset, timestampMs } = at
+    const { nowMs } = time.clock(step)
+    const record = { step: step.name, topic, partition, offset, timestampMs, nowMs }
+    this.#lateNotes.add(step.name, nowMs - timestampMs)
+    if (this.#blamesJump(step, record)) return
+    this.#unexplained = { step, record }
+    const isAhead = streamTimeMs > wallClockMs + suspiciousAheadMs
+    this.warn(`${isAhead ? 'late since the future' : 'late'} ${step.name}`, () =>
+      lateWarning(record, nowMs === streamTimeMs ? this.newest : null, wallClockMs),
+    )
   }
 
   /** Call it regularly, because another task may report a jump after the record that it has made late. */
@@ -63,12 +74,12 @@ export class TaskWarnings {
   }
 
   /** Returns whether a record that has jumped ahead explains why another is late, and warns if so. */
-  #blamesJump(step: Node, late: RecordInfo): boolean {
-    const task = this.#task
-    const jump = task.watermarks.jumpBefore(step)
+  #blamesJump(step: Node, late: LateRecord): boolean {
+    const { watermarks, time, wallClockMs } = this.#task
+    const jump = watermarks.jumpBefore(step)
     if (jump === null || jump.timestampMs <= late.timestampMs) return false
-    if (jump.timestampMs > task.wallClockMs && !task.time.clock(step).isTentative) return false
-    this.warn('jump', () => jumpWarning(late, jump))
+    if (jump.timestampMs > wallClockMs && !time.clock(step).isTentative) return false
+    this.warn(`jump ${step.name}`, () => jumpWarning(late, jump, wallClockMs))
     return true
   }
 }

@@ -83,7 +83,11 @@ export class Task implements TaskContext {
   readonly #engine: TaskEngine
   readonly stores = new Map<string, StateStore>()
   readonly #views = new Map<Node, View>()
-  readonly #nodes: ReadonlySet<Node>
+  /** @internal */
+  readonly nodes: readonly Node[]
+  /** @internal */
+  readonly incompleteStores: ReadonlySet<string>
+  readonly #handlers = new Map<Node, readonly Handler[]>()
   readonly #sources = new Map<string, TopicReader>()
   readonly #patterns = new Map<RegExp, (topic: string) => TopicReader>()
   readonly #timers: Scheduled[] = []
@@ -99,14 +103,16 @@ export class Task implements TaskContext {
     host: TaskHost,
     notes: Pick<ReadonlyMap<string, number>, 'get'> = new Map(),
     time: TimeSetup = { domains: timeDomainsOf(nodes), topics: null },
+    incompleteStores: ReadonlySet<string> = new Set(),
   ) {
+    this.incompleteStores = incompleteStores
     this.at = this.#at
     this.partition = partition
     this.#engine = engine
     this.#host = host
-    this.#warnings = new TaskWarnings(this, host)
-    this.#nodes = new Set(nodes)
+    this.nodes = nodes
     this.#committedNotes = notes
+    this.#warnings = new TaskWarnings(this, host)
     this.watermarks = new TaskWatermarks(nodes, time, {
       present: new Present(() => Math.max(host.wallClockMs, host.realTimeMs ?? 0), time.topics === null),
       maxAheadMs: host.maxAheadMs,
@@ -141,7 +147,7 @@ export class Task implements TaskContext {
 
   /** Builds later steps first, because each step needs the handlers of those after it. */
   #build(nodes: readonly Node[]): void {
-    const handlers = new Map<Node, readonly Handler[]>()
+    const handlers = this.#handlers
     const hasHistory = nodes.some(({ operator }) => operator.keepsHistory)
     for (const node of nodes.toReversed()) {
       const targets = receiversOf(node, nodes).map(({ step, port }) => handlers.get(step)![port]!)
@@ -260,6 +266,24 @@ export class Task implements TaskContext {
     this.#settle()
   }
 
+  /** Lets a step emit results that no record has caused. */
+  betweenRecords<T>(act: () => T): T {
+    this.#at.record = null
+    const result = act()
+    this.#settle()
+    return result
+  }
+
+  /** Deletes a row of a table as a tombstone in `topic` would, and passes the deletion on. */
+  deleteRow(table: Node, topic: string, key: unknown, timestampMs: number): void {
+    const info = { topic, partition: this.partition, offset: -1, timestampMs, headers: [] }
+    const origin = { ...info, key: null, value: null }
+    const handler = this.#handlers.get(table)![0]!
+    this.#resume({ info, origin, sourcePosition: duePosition(this.partition) }, () =>
+      handler(key, null, null),
+    )
+  }
+
   #makeCurrent({ info, origin, sourcePosition = null }: KeptRecord): void {
     const at = this.#at
     at.topic = info.topic
@@ -354,9 +378,9 @@ export class Task implements TaskContext {
     return timeOf === undefined ? record.timestampMs : rawEventTime(timeOf, source, record)
   }
 
-  /** Runs the wall-clock timers that are due. Call it regularly. */
+  /** Runs the wall-clock timers that are due, unless time stands still. Call it regularly. */
   tick(): void {
-    this.#runTimers('wall-clock', this.wallClockMs)
+    if (!this.watermarks.isHeld) this.#runTimers('wall-clock', this.wallClockMs)
     this.followWatermarks()
   }
 
@@ -388,7 +412,7 @@ export class Task implements TaskContext {
 
   view(node: Node): View {
     return getOrInsert(this.#views, node, () =>
-      this.#nodes.has(node) ? node.operator.view!(this, node) : this.#host.globalView(node),
+      this.nodes.includes(node) ? node.operator.view!(this, node) : this.#host.globalView(node),
     )
   }
 
@@ -423,7 +447,7 @@ export class Task implements TaskContext {
     return calls
   }
 
-  drop(reason: DropReason): void {
+  drop(reason: Exclude<DropReason, 'late'>): void {
     this.#isDoubtful = true
     this.#countDrops(reason, 1)
     this.#warnings.dropped(reason)

@@ -39,6 +39,22 @@ export const streams: Breaches = {
       title: 'a record waits for an earlier row',
     },
   ],
+  'streams/src/operators/window-retention.ts': [
+    {
+      right: 'Math.max(this.#gone.value, firstOpenAt(this.#windows, this.#graceMs, nowMs))',
+      wrong: 'firstOpenAt(this.#windows, this.#graceMs, nowMs)',
+      test: 'streams/test/simulation/old-windows.thorough.test.ts',
+      title: 'a window that is gone does not start again',
+    },
+  ],
+  'streams/src/runtime/tombstones/table-audit.ts': [
+    {
+      right: 'if (isFarBehind && this.#position < queue.endOffset) return this.#begin(this.#position)',
+      wrong: '',
+      test: 'streams/test/simulation/missed-tombstones.thorough.test.ts',
+      title: 'while its instance was cut off',
+    },
+  ],
   'streams/src/operators/foreign-join.ts': [
     {
       right: 'results(key) === null',

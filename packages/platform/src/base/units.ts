@@ -80,3 +80,9 @@ export function parseIsoDuration(text: string): number | null {
   const [days, hours, minutes, seconds] = match.slice(1).map(digits => Number(digits ?? 0))
   return Math.round((((days! * 24 + hours!) * 60 + minutes!) * 60 + seconds!) * 1000)
 }
+
+/** Writes a duration in the largest unit that it has twice, as in `90 s` or `23.8 h`. */
+export function roughDuration(ms: number): string {
+  const unit = (['d', 'h', 'min', 's'] as const).find(name => ms >= 2 * unitMs[name]) ?? 'ms'
+  return `${Number((ms / unitMs[unit]).toFixed(1))} ${unit}`
+}

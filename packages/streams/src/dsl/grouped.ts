@@ -6,7 +6,14 @@ import { tableMap } from '../operators/table.ts'
 import { aggregateWindows } from '../operators/window-aggregate.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Operator } from '../step.ts'
-import { defaultGraceNotice, type FixedWindowSpec, type SessionSpec, type WindowSpec } from '../windows.ts'
+import {
+  defaultGraceNotice,
+  extendedGraceMs,
+  type FixedWindowSpec,
+  mayExtendGrace,
+  type SessionSpec,
+  type WindowSpec,
+} from '../windows.ts'
 import { checkArguments } from './arguments.ts'
 import { type Flow, plainJson, valueFormat } from './builder.ts'
 import { Cogrouped } from './cogrouped.ts'
@@ -356,6 +363,7 @@ function aggregatedByWindow<K, R, Deleted extends null>(
   const spec = builder.store(name, kind, flow.key!, (value ?? plainJson) as Format<unknown>, {
     // A late record may still extend or merge a window that ended before all open ones.
     retentionMs: kind === 'window' ? retentionMs : retentionMs + 2 * sizeMs + 2,
+    ...(mayExtendGrace(windows) && { extendedRetentionMs: Math.max(retentionMs, sizeMs + extendedGraceMs) }),
     sizeMs,
     advanceMs,
     resultOf: how.resultOf,

@@ -141,11 +141,15 @@ export function percentiles<V, const P extends number>(
       `percentiles(percentages, select): 'percentages' must list numbers from 0 to 100, such as [50, 99], but is ${inspect(percentages)}`,
     )
   const number = numberOf('percentiles', select)
+  const fields = percentages.map(percent => [`p${percent}`, percent] as const)
   return statistic('percentiles', {
     stateOf: (value: V) => sketchOf(number(value)),
     combine: mergeSketches,
-    resultOf: sketch =>
-      Object.fromEntries(percentages.map(percent => [`p${percent}`, percentileOf(sketch, percent)])) as never,
+    resultOf: sketch => {
+      const row: Record<string, number> = {}
+      for (const [name, percent] of fields) row[name] = percentileOf(sketch, percent)
+      return row as never
+    },
   })
 }
 
@@ -161,8 +165,12 @@ export function summary<V, F extends Record<string, Statistic<never, unknown>>>(
   checkArguments('summary', { options: fields })
   const parts = Object.entries<Statistic<V, unknown>>(fields)
   for (const [, part] of parts) checkArguments('summary', {}, { statistic: part })
-  const each = (compute: (part: Statistic<V, unknown>, name: string) => unknown) =>
-    Object.fromEntries(parts.map(([name, part]) => [name, compute(part, name)]))
+  // This runs up to three times for each record, and `Object.fromEntries` is several times as slow.
+  const each = (compute: (part: Statistic<V, unknown>, name: string) => unknown) => {
+    const row: Record<string, unknown> = {}
+    for (const [name, part] of parts) row[name] = compute(part, name)
+    return row
+  }
   const fieldNames = Object.fromEntries(parts.map(([name, part]) => [name, nameOfStatistic(part) ?? null]))
   return statistic(fieldNames, {
     stateOf: (value: V) => each(part => part.stateOf(value)),

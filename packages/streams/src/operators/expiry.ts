@@ -74,6 +74,15 @@ export function withExpiry(
         previousMs = clock.nowMs
       }
       clock.onAdvance(expire)
+      // At the end of the input, only the rows expire that are too old by its newest record.
+      const expireNext = (newestMs: number) => {
+        const dueMs = reminders.firstMs + afterMs
+        if (dueMs > newestMs) return false
+        clock.advanceTo(dueMs)
+        expire()
+        return true
+      }
+      task.time.onEnd(node, { isFinal: false, emitNext: expireNext })
       const heard = advanceWhenIdle(task, idleMs, node, expire)
       return [
         (key, value, old) => {
@@ -138,6 +147,12 @@ class Reminders {
     this.#restFromMs = atMs
     this.#head = new CloseQueue()
     this.#inHead.clear()
+  }
+
+  /** The time of the earliest reminder; infinite if there is none. */
+  get firstMs(): number {
+    if (this.#head.size === 0 && Number.isFinite(this.#restFromMs)) this.#refill()
+    return this.#head.first?.atMs ?? Number.POSITIVE_INFINITY
   }
 
   /** Removes and yields the reminders up to a time, including those that are added meanwhile. */

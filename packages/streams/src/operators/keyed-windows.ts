@@ -96,6 +96,7 @@ export class KeyedWindows {
     clock.holdOutput(nowMs => nowMs - graceMs - sizeMs)
     clock.closeAt(timestampMs => timestampMs + sizeMs + graceMs + 1)
     clock.onReturn(() => this.#reopen())
+    task.time.onEnd(node, { isFinal: true, emitNext: () => this.#closeNext() })
     this.#heard = advanceWhenIdle(task, idleMs, node, () => this.close())
   }
 
@@ -161,10 +162,16 @@ export class KeyedWindows {
     this.#tell(key, item, null, item.value)
   }
 
+  /** Closes the open windows that end first, and returns whether there were any. */
+  #closeNext(): boolean {
+    const { first } = this.#queue!
+    if (first !== undefined) this.close(first.atMs + 1)
+    return first !== undefined
+  }
+
   /** Emits the windows that ended before `closedMs`. */
-  close(): void {
+  close(closedMs = this.closedMs): void {
     if (this.#queue === null) return
-    const { closedMs } = this
     if (closedMs > this.#closed.value) this.#closed.value = closedMs
     let last: ItemName | undefined
     for (let due = this.#queue.take(closedMs); due !== undefined; due = this.#queue.take(closedMs)) {

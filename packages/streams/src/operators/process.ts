@@ -1,7 +1,9 @@
 import type { RecordInfo } from '../record-info.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
-import type { Operator } from '../step.ts'
+import type { Operator, TaskContext, Timer } from '../step.ts'
+import { endOfTimeMs } from '../time/endings.ts'
 import { type AnyStores, type OpenStores, openStore } from './processor-stores.ts'
+import { forwardDue } from './table.ts'
 
 export interface ProcessorContext<S extends AnyStores> {
   readonly stores: OpenStores<S>
@@ -63,15 +65,20 @@ export function process<S extends AnyStores>(
         isLate = false
         return result
       }
-      for (const { everyMs, by, run } of timers) {
+      const scheduled = timers.map(({ everyMs, by, run }) => {
         const runAt = (nowMs: number) => {
           emit(run(context, nowMs))
-          if (wasLate()) task.drop('late')
+          if (wasLate()) task.time.countLate(node)
         }
-        const timer = { everyMs, by, run: runAt }
-        if (by === 'stream-time') task.time.addClockTimer(timer, clock!)
+        return { everyMs, by, run: runAt }
+      })
+      for (const timer of scheduled)
+        if (timer.by === 'stream-time') task.time.addClockTimer(timer, clock!)
         else task.addTimer(timer)
-      }
+      task.time.onEnd(node, {
+        isFinal: hasTimeTimers,
+        finish: newestMs => runLast(task, scheduled, newestMs),
+      })
       return [
         (key, value) => {
           clock?.observe(task.at.timestampMs)
@@ -80,5 +87,13 @@ export function process<S extends AnyStores>(
         },
       ]
     },
+  }
+}
+
+/** Runs each timer once at the end of the input, when stream time has no limit. The results get the newest timestamp. */
+function runLast(task: TaskContext, timers: readonly Timer[], newestMs: number): void {
+  for (const { by, run } of timers) {
+    const nowMs = by === 'stream-time' ? endOfTimeMs : task.wallClockMs
+    forwardDue(task, () => run(nowMs), Math.max(0, newestMs, task.streamTimeMs), null, null, null)
   }
 }

@@ -118,6 +118,13 @@ class StreamJoin {
     const delayMs = graceMs + Math.max(afterMs, kind === 'outer' ? beforeMs : 0)
     clock.holdOutput(nowMs => nowMs - delayMs)
     clock.closeAt(timestampMs => timestampMs + delayMs + 1)
+    task.time.onEnd(node, { isFinal: true, emitNext: () => this.#emitNextUnmatched() })
+  }
+
+  #emitNextUnmatched(): boolean {
+    const { first } = this.#unmatched
+    if (first !== undefined) this.#emitUnmatched(first.atMs + 1)
+    return first !== undefined
   }
 
   *#unmatchedFrom(dueMs: number, untilMs: () => number, oldestMs: readonly number[]) {

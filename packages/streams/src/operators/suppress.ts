@@ -63,6 +63,7 @@ export function suppress(spec: StoreSpec, { limitMs, maxRows, idleMs }: Limits):
         backdated.forgetUntil(clock.nowMs - limitMs)
       })
       clock.holdOutput(nowMs => Math.min(nowMs - limitMs, backdated.earliestMs))
+      task.time.onEnd(node, { isFinal: false, emitNext: () => emitDue(Number.POSITIVE_INFINITY) })
       const heard = advanceWhenIdle(task, idleMs, node, emitAll)
       return [
         (key, value, old) => {

@@ -1,6 +1,8 @@
+import type { Windowed } from '../formats.ts'
 import type { Handler, Node, Operator, Row, TaskContext, View } from '../step.ts'
 import type { JoinKind } from './stream-join.ts'
 import { forwardAt } from './table.ts'
+import { goneNoteOf, hasExtendedGrace } from './window-retention.ts'
 
 type Combine = (left: unknown, right: unknown, key: unknown) => unknown
 
@@ -61,6 +63,23 @@ function lookUp(
   }
 }
 
+/**
+ * With the extended grace period, one side of a join can update a window that the other side no longer has. Returns a
+ * test for the keys of such updates, whose results would replace the right ones.
+ */
+function partnerIsGone(task: TaskContext, { inputs }: Node, side: number): (key: unknown) => boolean {
+  const isExtended = windowsBehind(inputs[side]!).some(step => hasExtendedGrace(step, task))
+  const notes = isExtended ? windowsBehind(inputs[1 - side]!).map(step => task.note(goneNoteOf(step))) : []
+  return key => notes.some(({ value }) => (key as Windowed<unknown>).start < value)
+}
+
+/** Returns the windowed aggregations from whose stores the rows of a table are computed. */
+function windowsBehind(table: Node): Node[] {
+  const { stores } = table.operator
+  if (stores === undefined) return table.inputs.flatMap(windowsBehind)
+  return stores[0]!.kind === 'window' ? [table] : []
+}
+
 /** Joins the rows of two tables that have the same key. A change on either side updates the result. */
 export function joinTables(kind: JoinKind, combine: Combine): Operator {
   const result = (left: unknown, right: unknown, key: unknown) => {
@@ -73,9 +92,12 @@ export function joinTables(kind: JoinKind, combine: Combine): Operator {
     joinsTables: true,
     build: (task, next, node) => {
       const [left, right] = node.inputs.map(input => task.view(input)) as [View, View]
+      const isGone = [0, 1].map(side => partnerIsGone(task, node, side))
       const handler = (other: View, isLeft: boolean) => (key: unknown, value: unknown, old: unknown) => {
         if (key === null) return task.drop('no-key')
         const row = other(key)
+        const side = isLeft ? 0 : 1
+        if (row === null && isGone[side]!(key)) return task.time.dropLate(node, key, value, 1, side)
         const needsOther = kind === 'inner' || (kind === 'left' && !isLeft)
         if (row === null && (needsOther || (value === null && old === null))) return
         const pair = (own: unknown) =>

@@ -8,10 +8,11 @@ import type { WindowSpec } from '../windows.ts'
 import { type Folding, foldingIn } from './aggregate.ts'
 import { advanceWhenIdle } from './idle.ts'
 import { forwardAt, forwardDue, sharedRows } from './table.ts'
+import { firstOpenAt, WindowRetention } from './window-retention.ts'
 
 /** One aggregate per key and window, for tumbling and hopping windows. */
 export function aggregateWindows(spec: StoreSpec, windows: WindowSpec, how: Folding): Operator {
-  const { sizeMs, advanceMs, graceMs, emit } = windows
+  const { sizeMs, advanceMs, emit } = windows
   return {
     type: `${windows.type} aggregate`,
     stores: [spec],
@@ -32,21 +33,18 @@ export function aggregateWindows(spec: StoreSpec, windows: WindowSpec, how: Fold
       const idOf = idMaker(spec.key)
       const clock = task.time.clock(node)
       const closing = emit === 'close' ? new Closing(task, spec, windows, node, next) : null
-      task.onFlush(() => {
-        const expiredMs = clock.expiryMs - windows.retentionMs
-        if (expiredMs > 0) rows.expireBefore(Math.floor(expiredMs / advanceMs) * advanceMs)
-      })
+      const retention = new WindowRetention(task, spec, windows, node)
       return [
         (key, value) => {
           if (key === null) return task.drop('no-key')
           if (value === null) return task.drop('no-value')
           const { timestampMs } = task.at
-          const closedMs = clock.observe(timestampMs) - graceMs
+          const openFromMs = retention.firstOpenAt(clock.observe(timestampMs))
           let missed = 0
           const id = idOf(key)
           const firstMs = Math.floor(Math.max(0, timestampMs - sizeMs + advanceMs) / advanceMs) * advanceMs
           for (let start = firstMs; start <= timestampMs; start += advanceMs) {
-            if (start + sizeMs <= closedMs || closing?.hasEmitted(start)) {
+            if (start < openFromMs || closing?.hasEmitted(start)) {
               missed++
               continue
             }
@@ -56,6 +54,7 @@ export function aggregateWindows(spec: StoreSpec, windows: WindowSpec, how: Fold
             const result = old === null ? folding.first(value, key) : folding.add(old, value, key)
             const newestMs = Math.max(timestampMs, entry.timestampMs)
             rows.set(bucket, id, entry, result, newestMs)
+            if (old === null) retention.added(start)
             if (closing === null) {
               const window: Windowed<unknown> = { key, start, end: start + sizeMs }
               forwardAt(task, next, newestMs, window, result, node.sendsOld ? old : null)
@@ -95,6 +94,7 @@ class Closing {
     clock.holdOutput(nowMs => this.#firstOpenAt(nowMs))
     clock.closeAt(timestampMs => Math.floor(timestampMs / advanceMs) * advanceMs + sizeMs + graceMs)
     clock.onReturn(() => this.#reopen(Math.max(0, this.#firstOpenAt(clock.nowMs)), node))
+    task.time.onEnd(node, { isFinal: true, emitNext: () => this.#closeNext() })
     this.heard = advanceWhenIdle(task, windows.idleMs, node, close)
   }
 
@@ -116,8 +116,14 @@ class Closing {
 
   /** Returns the start of the earliest window that is open at a time. */
   #firstOpenAt(nowMs: number): number {
-    const { sizeMs, advanceMs, graceMs } = this.#windows
-    return Math.floor((nowMs - graceMs - sizeMs) / advanceMs) * advanceMs + advanceMs
+    return firstOpenAt(this.#windows, this.#windows.graceMs, nowMs)
+  }
+
+  /** Closes the earliest open window that has rows, and returns whether there was one. */
+  #closeNext(): boolean {
+    const startMs = this.#rows.firstWindowFrom(Math.max(0, this.#closed.value))
+    if (startMs !== null) this.#close(startMs + this.#windows.advanceMs)
+    return startMs !== null
   }
 
   /** Closes the windows that start before `beforeMs`. */

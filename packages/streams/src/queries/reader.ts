@@ -1,4 +1,4 @@
-import { type Id, idOf } from '../state/ids.ts'
+import { type Id, idOf, timeId, timeOf } from '../state/ids.ts'
 import { idMaker } from '../state/rows.ts'
 import type { StateStore } from '../state/state-store.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
@@ -33,12 +33,25 @@ export function currentStore(task: Task, { name }: StoreSpec): StateStore {
 export function readEntries(store: StateStore, key: Id | undefined, range: ReadRange = {}): StoredEntry[] {
   const { fromMs = 0, toMs = Number.MAX_SAFE_INTEGER, limit = Number.POSITIVE_INFINITY } = range
   const entries: StoredEntry[] = []
-  for (const entry of scan(store, store.spec, key)) {
+  const isOneKeysWindows = store.spec.kind === 'window' && key !== undefined
+  for (const entry of isOneKeysWindows ? windowsOf(store, key, fromMs, toMs) : scan(store, store.spec, key)) {
     if (!overlaps(entry, { fromMs, toMs })) continue
     entries.push(entry)
     if (entries.length >= limit) break
   }
   return entries
+}
+
+/** A store can have a week of short windows, so this visits only those in the period, and seeks only across gaps. */
+function* windowsOf(store: StateStore, key: Id, fromMs: number, toMs: number): Generator<StoredEntry> {
+  const { spec } = store
+  let prefix = store.firstBucketFrom(timeId(Math.floor(Math.max(0, fromMs - spec.sizeMs!))))
+  while (prefix !== undefined && timeOf(prefix, 0) <= toMs) {
+    const stored = store.get(prefix + key)
+    if (stored !== null) yield storedEntry(spec, prefix + key, stored)
+    const next = timeId(timeOf(prefix, 0) + spec.advanceMs!)
+    prefix = stored === null ? store.firstBucketFrom(next) : next
+  }
 }
 
 function* scan(store: StateStore, spec: StoreSpec, wanted: Id | undefined): Generator<StoredEntry> {

@@ -40,9 +40,8 @@ export class CommitPace {
   /** Whether to commit now. `isBusy` says that the tasks had more work at the end of their turn. */
   isDue(tasks: readonly RunningTask[], isBusy: boolean): boolean {
     const isEarly =
-      this.#commitsEarly &&
       !isBusy &&
-      tasks.some(({ hasNewResults }) => hasNewResults) &&
+      tasks.some(task => (this.#commitsEarly && task.hasNewResults) || task.holdsUpRun) &&
       tasks.every(({ isBehind, task }) => !isBehind && !task.isWaiting)
     const dueAtMs = isEarly ? this.#startedAtMs + earlyEveryMs : this.#endedAtMs + this.everyMs
     const dueInMs = dueAtMs - this.#clock.monotonicMs()

@@ -34,7 +34,8 @@ export function shareInputMemory(
   const hasLeader: HasLeader = ({ topic, partition }) => cluster.leaderOf(topic, partition) !== null
   const hasOpened = openQueues(tasks, hasLeader)
   const paused = queuesToPause(tasks, hasLeader)
-  for (const { queues } of tasks) for (const queue of queues) reader.pause(queue, paused.has(queue))
+  for (const { queues } of tasks)
+    for (const queue of queues) reader.pause(queue, paused.has(queue) || queue.isFull)
   return hasOpened
 }
 

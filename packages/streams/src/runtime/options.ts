@@ -12,6 +12,15 @@ export interface StartOptions extends ClusterOptions {
    */
   guarantee?: 'at-least-once' | 'exactly-once'
   /**
+   * Runs to the end of the input, as a batch job does. The application reads up to the offsets that its topics have at
+   * the start, and no record is late meanwhile, in whatever order they are. It then emits the final results of all
+   * windows and joins, commits, and resolves `done`. After a crash or `close`, the next start continues to the same end.
+   *
+   * It is refused beside instances without this option. Once it has emitted final results, a start on further input
+   * needs a reset, or `tolerate: ['closed-windows']`.
+   */
+  untilEnd?: boolean
+  /**
    * The folder for local state and the instance's identity, or `memory`. The default is a folder in the
    * system's temporary directory. An instance that restarts with the same folder takes over from its
    * predecessor immediately.
@@ -118,6 +127,7 @@ export function clusterOptionsOf(options: StartOptions): ClusterOptions {
 
 const ownOptions: Record<Exclude<keyof StartOptions, keyof ClusterOptions>, true> = {
   guarantee: true,
+  untilEnd: true,
   state: true,
   maxCacheBytes: true,
   maxTimestampAhead: true,
@@ -145,5 +155,18 @@ export type StreamsEvent =
   | { readonly type: 'assigned'; readonly active: readonly string[]; readonly standby: readonly string[] }
   | { readonly type: 'restored'; readonly task: string; readonly records: number; readonly ms: number }
   | { readonly type: 'record-failed'; readonly error: Error }
-  | { readonly type: 'retrying'; readonly error: Error }
+  | {
+      readonly type: 'retrying'
+      readonly error: Error
+      /** Set if the instance goes back to its last commit: how often it has done so without any progress. */
+      readonly rollbacks?: number
+    }
+  | {
+      /** Only with `untilEnd`. The numbers cover all instances, and count offsets of the input topics. */
+      readonly type: 'progress'
+      readonly read: number
+      readonly total: number
+      /** `finishing`: the input is read, and its records pass the repartitions, or windows are being closed. */
+      readonly phase: 'reading' | 'finishing' | 'done'
+    }
   | { readonly type: 'warning'; readonly message: string }

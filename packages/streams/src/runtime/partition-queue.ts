@@ -37,18 +37,22 @@ export class PartitionQueue {
   #readUntilMs = 0
   readonly #prepare: PrepareRecord | null
   #awaitsSchema = false
+  /** The task takes no record from this offset on. It is finite only in a run to the end of the input. */
+  readonly limit: number
 
   constructor(
     { topic, partition }: TopicPartition,
     offset: number,
     endOffset: number,
     prepare: PrepareRecord | null,
+    limit = Number.POSITIVE_INFINITY,
   ) {
+    this.limit = Math.max(limit, offset)
     this.#prepare = prepare
     this.topic = topic
     this.partition = partition
     this.#position = offset
-    this.endOffset = endOffset
+    this.endOffset = Math.min(endOffset, this.limit)
   }
 
   /** Offset of the first record that has not been processed. */
@@ -58,7 +62,7 @@ export class PartitionQueue {
 
   /** Whether enough records are buffered to pause fetching. */
   get isFull(): boolean {
-    return this.#chunks.length > maxWaitingChunks
+    return this.#chunks.length > maxWaitingChunks || this.#position >= this.limit
   }
 
   get isEmpty(): boolean {
@@ -85,7 +89,8 @@ export class PartitionQueue {
   get isBehind(): boolean {
     return (
       this.#awaitsSchema ||
-      (this.head === null && this.#position < Math.max(this.endOffset, this.confirmedEnd))
+      (this.head === null &&
+        this.#position < Math.max(this.endOffset, Math.min(this.confirmedEnd, this.limit)))
     )
   }
 
@@ -109,7 +114,7 @@ export class PartitionQueue {
     this.received++
     if (isRewind) this.confirmedEnd = 0
     this.#chunks.push(records)
-    this.endOffset = endOffset
+    this.endOffset = Math.min(endOffset, this.limit)
   }
 
   /** Moves to the first of the records that have arrived while the queue was empty, which decompresses its batch. */
@@ -121,14 +126,21 @@ export class PartitionQueue {
   advance(): void {
     for (let chunk = this.#chunks[0]; chunk !== undefined; chunk = this.#chunks[0]) {
       if (chunk.next()) {
+        if (chunk.offset >= this.limit) return this.#stopAtLimit()
         const loading = this.#prepare?.(chunk)
         if (loading === undefined) this.head = chunk
         else void this.#await(loading, chunk)
         return
       }
-      this.#position = chunk.nextOffset
+      this.#position = Math.min(chunk.nextOffset, this.limit)
       this.#chunks.shift()
     }
+    this.head = null
+  }
+
+  #stopAtLimit(): void {
+    this.#position = this.limit
+    this.#chunks = []
     this.head = null
   }
 

@@ -31,6 +31,7 @@ import type { Topology } from '../topology.ts'
 import { changelogsOf, hasRecords, offsetsCommand, resetTool, topicsOf } from './expired-offsets.ts'
 import { type OffsetCopy, readOffsetCopies } from './offset-copies.ts'
 import type { Refuse } from './risks.ts'
+import { createWithinPolicy } from './topic-policies.ts'
 
 /** A partition whose committed `offset` is below the one up to which it was processed. */
 interface Move extends PartitionOffset {
@@ -85,7 +86,7 @@ export class ProcessedOffsets {
     if (changelogsOf(nodes).length === 0 || !(hasPattern || topicsOf(nodes).some(name => this.#counts(name))))
       return
     if ((await this.#cluster.topics([this.#topic])).length === 0)
-      await new Admin(this.#cluster).createTopics([
+      await createWithinPolicy(new Admin(this.#cluster), [
         { name: this.#topic, partitions: 1, replicationFactor, configs },
       ])
     else await this.#checkMoves(refuse)

@@ -6,10 +6,10 @@ import type { Topology } from '../topology.ts'
  * its open transaction keeps the new owners of its tasks from reading the committed offsets. The new owners
  * wait this long, unless they can abort the transaction themselves.
  */
-const transactionTimeoutMs = 10_000
+export const transactionTimeoutMs = 10_000
 
 /** The longest transaction timeout that brokers allow by default (`transaction.max.timeout.ms`). */
-const maxTransactionMs = 900_000
+export const maxTransactionMs = 900_000
 
 /** Returns a timeout that leaves a transaction time for its records and their calls. */
 export function transactionTimeoutOf(topology: Topology, commitEveryMs: number): number {

@@ -28,6 +28,8 @@ const registerCount = 4_096
 /** A hash has 52 bits. The lowest 12 choose the register, and the others determine the rank. */
 const rankBits = 40
 const emptyRegister = '0'.charCodeAt(0)
+/** Counting all registers again for each change would cost more than the rest of a record's processing. */
+const histograms = new WeakMap<HyperLogLog, number[]>()
 
 export function setOf(value: string): DistinctSketch {
   return { hashes: [Number.parseInt(hash('sha256', value, 'hex').slice(0, 13), 16)] }
@@ -42,7 +44,7 @@ export function union(a: DistinctSketch, b: DistinctSketch): DistinctSketch {
   if ('hashes' in a) return addToRegisters(b, a.hashes)
   const registers = Buffer.from(a.registers, 'latin1')
   for (let i = 0; i < registerCount; i++) registers[i] = Math.max(registers[i]!, b.registers.charCodeAt(i))
-  return fromRegisters(registers)
+  return fromRegisters(registers.toString('latin1'))
 }
 
 function addToSet({ hashes }: HashSet, added: readonly number[]): DistinctSketch {
@@ -55,15 +57,21 @@ function addToSet({ hashes }: HashSet, added: readonly number[]): DistinctSketch
 }
 
 function addToRegisters(sketch: HyperLogLog, added: readonly number[]): HyperLogLog {
-  let changed: Buffer | null = null
   for (const hashed of added) {
+    const { registers } = sketch
     const at = hashed % registerCount
-    const code = emptyRegister + rankOf(hashed)
-    if (code <= sketch.registers.charCodeAt(at)) continue
-    changed ??= Buffer.from(sketch.registers, 'latin1')
-    changed[at] = Math.max(changed[at]!, code)
+    const [rank, oldRank] = [rankOf(hashed), registers.charCodeAt(at) - emptyRegister]
+    if (rank <= oldRank) continue
+    const histogram = histograms.get(sketch) ?? histogramOf(registers)
+    // The old sketch is rarely used again, so the new one takes over its histogram.
+    histograms.delete(sketch)
+    histogram[oldRank]!--
+    histogram[rank]!++
+    const register = String.fromCharCode(emptyRegister + rank)
+    sketch = fromRegisters(registers.slice(0, at) + register + registers.slice(at + 1), histogram)
+    histograms.set(sketch, histogram)
   }
-  return changed === null ? sketch : fromRegisters(changed)
+  return sketch
 }
 
 /** The position of the first set bit, counted from 1. */
@@ -71,14 +79,19 @@ function rankOf(hashed: number): number {
   return rankBits - Math.floor(Math.log2(Math.max(1, Math.floor(hashed / registerCount))))
 }
 
-function fromRegisters(registers: Buffer): HyperLogLog {
-  const histogram = new Uint16Array(rankBits + 1)
-  for (let i = 0; i < registerCount; i++) histogram[registers[i]! - emptyRegister]!++
+/** Counts the registers of each rank. */
+function histogramOf(registers: string): number[] {
+  const histogram = new Array<number>(rankBits + 1).fill(0)
+  for (let i = 0; i < registerCount; i++) histogram[registers.charCodeAt(i) - emptyRegister]!++
+  return histogram
+}
+
+function fromRegisters(registers: string, histogram = histogramOf(registers)): HyperLogLog {
   let sum = registerCount * sigma(histogram[0]! / registerCount)
-  for (let rank = 1; rank <= rankBits; rank++) sum += histogram[rank]! * 2 ** -rank
+  for (let rank = 1, weight = 0.5; rank <= rankBits; rank++, weight /= 2) sum += histogram[rank]! * weight
   const estimate = Math.round(registerCount ** 2 / (2 * Math.LN2 * sum))
   // The count must not fall when the set of hashes becomes a sketch.
-  return { registers: registers.toString('latin1'), estimate: Math.max(maxHashes + 1, estimate) }
+  return { registers, estimate: Math.max(maxHashes + 1, estimate) }
 }
 
 /** Ertl's σ function, which weighs the share of empty registers. That share must be less than 1. */

@@ -12,8 +12,8 @@ export interface TaskStatus {
 /** A running application. */
 export interface Running extends AsyncDisposable {
   /**
-   * Resolves when the application has been closed, and rejects if the application cannot continue. If you do
-   * not handle the rejection, it crashes the process.
+   * Resolves when the application has been closed, or with `untilEnd` has committed its last results. Rejects if the
+   * application cannot continue. If you do not handle the rejection, it crashes the process.
    */
   readonly done: Promise<void>
   readonly status: TaskStatus

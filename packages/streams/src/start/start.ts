@@ -11,11 +11,8 @@ import type { Topology } from '../topology.ts'
 import type { Running } from './running.ts'
 
 /** An application that runs in this thread. */
-function runningOf(instance: Instance, queries: Queries, server: QueryServer | null): Running {
-  const close = async () => {
-    await instance.close()
-    server?.close()
-  }
+function runningOf(instance: Instance, queries: Queries): Running {
+  const close = () => instance.close()
   return {
     // A separate promise, which counts as handled only if the user handles it.
     done: instance.done.then(() => {}),
@@ -57,8 +54,9 @@ export async function start(topology: Topology, options: StartOptions): Promise<
       instance.address = await server.listen(firstHostOf(options.bootstrapServers))
     }
     await instance.start()
-    instance.done.catch(() => server?.close())
-    return runningOf(instance, queries, server)
+    const closeServer = () => server?.close()
+    instance.done.then(closeServer, closeServer)
+    return runningOf(instance, queries)
   } catch (error) {
     server?.close()
     folders.identity.release()

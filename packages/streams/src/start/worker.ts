@@ -24,6 +24,8 @@ const running = await application.start({
   onError,
   onEvent: event => tell({ type: 'event', event }),
 })
+// A thread that started after the end of the run would begin another one.
+if (options.untilEnd) running.pause()
 const tellStatus = () => tell({ type: 'status', status: running.status, health: running.health })
 tellStatus()
 tell({ type: 'started', address: running.address })

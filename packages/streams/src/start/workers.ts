@@ -70,7 +70,7 @@ export class Workers implements Running {
       () => this.#ending.ended(),
       error => this.#ending.ended(error),
     )
-    this.done = ended.then(() => {})
+    this.done = ended.then(() => this.#reading.close())
     for (const thread of threads)
       thread.on('message', (message: WorkerMessage) => {
         if (message.type === 'status') {
@@ -115,6 +115,7 @@ export class Workers implements Running {
       // A thread that fails during startup exits without a message.
       const addresses = await Promise.race([Promise.all(started), running.done.then(() => [null])])
       running.address = addresses[0] ?? null
+      if (options.untilEnd) running.resume()
     } catch (error) {
       await running.close()
       throw error

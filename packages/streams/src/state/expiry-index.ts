@@ -83,6 +83,6 @@ export function slotsOfEntries(spec: StoreSpec, engine: Engine): Slot[] {
   return [{ offset: 0, beforeMs: partitionPoint(slotCount, isReached) * slotMs }]
 }
 
-function slotMsOf({ retentionMs }: StoreSpec): number {
-  return Math.ceil((retentionMs + changelogMarginMs) / slotsPerRetention)
+function slotMsOf({ retentionMs, extendedRetentionMs = retentionMs }: StoreSpec): number {
+  return Math.ceil((extendedRetentionMs + changelogMarginMs) / slotsPerRetention)
 }

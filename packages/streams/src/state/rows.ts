@@ -45,6 +45,8 @@ export class Rows {
   #dirty: { id: Id; entry: Entry }[] = []
   #cached = 0
   #wasEmpty: boolean
+  /** The buckets before this prefix may have rows that are not cached. */
+  #evictedBefore: Id = ''
 
   /** With `isStrict`, a value that cannot be stored is rejected immediately instead of at the next commit. */
   constructor(store: StateStore, isStrict: boolean) {
@@ -57,7 +59,7 @@ export class Rows {
   bucket(prefix: Id): Bucket {
     let bucket = this.#buckets.get(prefix)
     if (bucket === undefined) {
-      bucket = { prefix, entries: new Map(), isComplete: this.#wasEmpty }
+      bucket = { prefix, entries: new Map(), isComplete: this.#wasEmpty && prefix >= this.#evictedBefore }
       this.#buckets.set(prefix, bucket)
     }
     return bucket
@@ -135,6 +137,13 @@ export class Rows {
       }
   }
 
+  /** Returns the start of the first window from `fromMs` on that has a row; null if there is none. */
+  firstWindowFrom(fromMs: number): number | null {
+    this.flush()
+    for (const [id] of this.#store.scan(timeId(fromMs), '\u{ffff}')) return timeOf(id, 0)
+    return null
+  }
+
   /** All rows of a table. They must not change meanwhile. */
   *scan(): Generator<{ id: Id; value: unknown; timestampMs: number }> {
     this.flush()
@@ -145,13 +154,25 @@ export class Rows {
   /** Deletes windows that start before a time. */
   expireBefore(startMs: number): void {
     const before = timeId(startMs)
+    this.#uncacheBefore(before)
+    this.#dirty = this.#dirty.filter(({ id }) => id >= before)
+    this.#store.expireBefore(before)
+  }
+
+  /** Removes the windows that start before a time from the cache. */
+  evictBefore(startMs: number): void {
+    this.flush()
+    const before = timeId(startMs)
+    this.#uncacheBefore(before)
+    if (before > this.#evictedBefore) this.#evictedBefore = before
+  }
+
+  #uncacheBefore(before: Id): void {
     for (const [prefix, { entries }] of this.#buckets) {
       if (prefix >= before) continue
       this.#buckets.delete(prefix)
       this.#cached -= entries.size
     }
-    this.#dirty = this.#dirty.filter(({ id }) => id >= before)
-    this.#store.expireBefore(before)
   }
 
   #encode({ value, timestampMs }: Entry): Buffer {

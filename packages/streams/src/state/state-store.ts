@@ -136,6 +136,11 @@ export class StateStore {
     }
   }
 
+  /** Returns the first of those prefixes that is not less than `from`. */
+  firstBucketFrom(from: Id): Id | undefined {
+    return this.#firstFrom(from)[0]?.slice(0, 8)
+  }
+
   isEmpty(): boolean {
     return this.#firstFrom('').length === 0
   }

@@ -30,6 +30,12 @@ export interface StoreSpec {
   readonly value: Format<unknown>
   /** Time for which entries are kept; Infinity for tables. */
   readonly retentionMs: number
+  /**
+   * For windows that may have the extended grace period, the longest time for which they are kept.
+   *
+   * @internal
+   */
+  readonly extendedRetentionMs?: number
   /** Distance between the starts of two windows, for tumbling and hopping windows. */
   readonly advanceMs?: number
   readonly sizeMs?: number

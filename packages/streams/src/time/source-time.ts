@@ -40,7 +40,8 @@ export class SourceTime {
     if (candidate !== null) {
       const behindMs = candidate.record.timestampMs - timestampMs
       if (behindMs > candidate.sizeMs / 2 && behindMs < 2 * candidate.sizeMs) this.jump = candidate.record
-      else if (-behindMs > candidate.sizeMs) this.#candidate = null
+      // A record that is much further behind shows that the partition is out of order, with or without this step.
+      else if (-behindMs > candidate.sizeMs || behindMs >= 2 * candidate.sizeMs) this.#candidate = null
     }
     if (stepMs <= 0) return
     if (this.ordinaryMs >= 0 && stepMs >= Math.max(minJumpMs, (this.#candidate?.sizeMs ?? 0) / 2))

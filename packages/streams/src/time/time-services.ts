@@ -1,5 +1,6 @@
 import { pushTo } from '@vivarium/platform/internal/base'
 import type { Handler, Node, StepTime } from '../step.ts'
+import type { Ending } from './endings.ts'
 import type { Held } from './held.ts'
 import type { Probe } from './probe.ts'
 import type { StepClock } from './step-clock.ts'
@@ -19,6 +20,7 @@ export class TimeServices implements StepTime {
   readonly addClockTimer: StepTime['addClockTimer']
   /** The records that wait in front of steps, earlier steps first. */
   readonly rooms: Held[] = []
+  readonly endings = new Map<Node, Ending>()
   readonly #watermarks: TaskWatermarks
   readonly #task: TaskParts
   readonly #lateHandlers = new Map<Node, { inputs: readonly number[]; handler: Handler }[]>()
@@ -28,6 +30,10 @@ export class TimeServices implements StepTime {
     this.#task = task
     this.resume = task.resume
     this.addClockTimer = task.addClockTimer
+  }
+
+  get isHeld(): boolean {
+    return this.#watermarks.isHeld
   }
 
   clock(node: Node): StepClock {
@@ -59,6 +65,14 @@ export class TimeServices implements StepTime {
     const takers = this.#lateHandlers.get(node)?.filter(({ inputs }) => inputs.includes(input)) ?? []
     this.#task.countLate(node, windows, takers.length > 0)
     for (const { handler } of takers) handler(key, value, null)
+  }
+
+  countLate(node: Node): void {
+    this.#task.countLate(node, 1, false)
+  }
+
+  onEnd(node: Node, ending: Ending): void {
+    this.endings.set(node, ending)
   }
 
   onLate(node: Node, handler: Handler, inputs: readonly number[] = [0]): void {

@@ -50,6 +50,7 @@ interface Place {
 export class BatchModel implements Workload {
   readonly topics: Workload['topics']
   readonly hasWrongClocks: boolean
+  readonly untilEnd: boolean
   readonly #chance: Chance
   readonly #names: readonly string[]
   readonly #detours: readonly (readonly string[])[]
@@ -70,17 +71,20 @@ export class BatchModel implements Workload {
   #largeRecordsLeft: number
   #expected: ReadonlyMap<string, Expected> | null = null
 
-  constructor(chance: Chance, isCalm: boolean) {
+  /** With `untilEnd`, all input is a backlog, whose order is random unless a query depends on it. */
+  constructor(chance: Chance, isCalm: boolean, { untilEnd = false, hasQuota = false } = {}) {
+    this.untilEnd = untilEnd
     this.#isCalm = isCalm
     this.#chance = chance
     this.#names = [...new Set([1, 2].map(() => process.env.QUERY ?? chance.pick(Object.keys(allQueries))))]
-    this.#largeRecordsLeft = chance.happens(0.2) ? 2 : 0
+    this.#largeRecordsLeft = chance.happens(0.2) && !hasQuota ? 2 : 0
     this.#detours = [1, 2].map(() =>
       Array.from({ length: chance.between(0, 2) }, () => chance.pick(Object.keys(detours))),
     )
     this.hasWrongClocks = chance.happens(0.5)
     this.#growsAt = chance.happens(0.3) ? chance.between(1, 20) : -1
-    this.version = chance.happens(0.4) ? { hasJoin: chance.happens(0.7), isLonger: false, resets: 0 } : null
+    this.version =
+      chance.happens(0.4) && !untilEnd ? { hasJoin: chance.happens(0.7), isLonger: false, resets: 0 } : null
     const inputs = [sales, refunds].map(({ name }) => ({ name, partitions: chance.between(1, 3) }))
     this.topics = [...inputs, ...[labels, answers].map(({ name }) => ({ name, partitions: 1 }))]
     this.#places = inputs.flatMap(({ name, partitions }) =>
@@ -151,12 +155,15 @@ export class BatchModel implements Workload {
         timeMs += chance.between(0, maxStepMs)
         return this.#record(place, chance.pick(offered), timeMs)
       })
-      await producer.send(this.#withWrongClock(records, process, cluster))
+      const isUnsorted = this.untilEnd && this.#names.every(name => name in queries)
+      const ordered = isUnsorted ? chance.shuffled(records) : records
+      await producer.send(this.#withWrongClock(ordered, process, cluster))
     }
   }
 
   /** Writes to some of the partitions. At the end, one record in each topic must close all windows. */
   readonly writing: Program = async process => {
+    if (this.untilEnd) return
     const chance = this.#chance
     await using cluster = process.connect()
     await using producer = new Producer(cluster, { deliveryTimeoutMs: Number.POSITIVE_INFINITY })

@@ -11,7 +11,10 @@ subscribe('vivarium:kafka-client:warning', () => {})
 
 /** The settings that differ between seeds. */
 export interface Variant
-  extends Pick<StartOptions, 'guarantee' | 'standbys' | 'commitEvery' | 'retryForMs' | 'maxCacheBytes'> {
+  extends Pick<
+    StartOptions,
+    'guarantee' | 'standbys' | 'commitEvery' | 'retryForMs' | 'maxCacheBytes' | 'untilEnd' | 'clientId'
+  > {
   readonly hasCalls: boolean
   /** Whether the calls have a circuit breaker, so that their service may have an outage. */
   readonly hasBreaker: boolean
@@ -49,6 +52,7 @@ export function running(
       onEvent: event => {
         const { type, ...rest } = event
         site.note(type, ` at ${name}: ${JSON.stringify(rest, withMessages)}`)
+        if (event.type === 'progress' && event.phase === 'done') site.note('run finished')
         if (event.type === 'assigned') onAssigned([...event.active, ...event.standby])
       },
     }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { Admin } from '@vivarium/kafka-client'
-import { ageOf, World } from '@vivarium/simulator'
+import { ageOf, type Chance, World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process } from '../../../test-support/src/simulation/host.ts'
 import { BrokerSite, promptExpiry, recoveryMs } from '../../../test-support/src/simulation/site.ts'
@@ -13,6 +13,7 @@ import { Disk } from './disk.ts'
 import './equal-sizes.ts'
 import { disturb, leaveDuringOutage, type Scene } from './faults.ts'
 import { running, type Service, type Variant } from './instances.ts'
+import { OldData, promptCleaning } from './old-data.ts'
 import { keptForEver } from './stage.ts'
 import { type Demand, type Workload, writerAddress } from './workload.ts'
 
@@ -25,6 +26,7 @@ export interface Outcome {
 
 /** A group that has not rebalanced for this long is stable. */
 const settledMs = 2_000
+const limitedClient = 'limited'
 /**
  * Small caches make tasks read their stores through the key filters, and write their waiting changes often. The
  * number of sizes is a prime that no other choice by seed uses.
@@ -40,17 +42,23 @@ export async function live(seed: number): Promise<Outcome> {
   const { chance } = world
   const isBatch = process.env.ONLY === 'batch' || seed % 7 >= 4
   const isCalm = seed % 5 === 0
-  const books: Workload = isBatch ? new BatchModel(chance, isCalm) : new Books()
+  const untilEnd = process.env.ONLY === 'end' || (isBatch && seed % 23 < 7)
+  const hasOldData = process.env.ONLY === 'old' || (!isBatch && !untilEnd && seed % 23 >= 18)
+  const hasQuota = seed % 19 >= 15
+  const books = workloadOf(chance, isCalm, { isBatch, untilEnd, hasOldData, hasQuota })
   const changing = books instanceof BatchModel && books.version !== null ? books : null
-  const hasHoliday = seed % 17 < 6 && !books.hasWrongClocks && !books.closesWhenIdle
+  const hasHoliday =
+    seed % 17 < 6 && !untilEnd && !hasOldData && !books.hasWrongClocks && !books.closesWhenIdle
   const site = new BrokerSite(
     world,
     books.topics.map(({ name }) => name),
-    hasHoliday ? promptExpiry : {},
+    { ...(hasHoliday && promptExpiry), ...(hasOldData && promptCleaning) },
   )
   const commitEvery = chance.pick([100, 300, 1_000])
   const variant: Variant = {
     ...(seed % 3 === 0 && { guarantee: 'at-least-once' }),
+    ...(untilEnd && { untilEnd }),
+    ...(hasQuota && { clientId: limitedClient }),
     standbys: chance.between(0, 1),
     ...(seed % 3 !== 1 && seed % 2 === 0 && { commitEvery }),
     // Short, so that faults outlast it.
@@ -82,6 +90,13 @@ export async function live(seed: number): Promise<Outcome> {
     await electForUncreatedLogs(site)
     const holidayMs = hasHoliday ? await takeHoliday(scene, books, isCalm) : null
     await ended(site, [writer])
+    if (books instanceof OldData) {
+      await ended(
+        site,
+        scene.instances.map(({ host }) => host),
+      )
+      await books.outlastTombstones(site)
+    }
     if (changing !== null && chance.happens(0.3)) await reset(scene, changing)
     await finish(
       scene,
@@ -102,6 +117,28 @@ export async function live(seed: number): Promise<Outcome> {
   return { steps: world.steps, events: site.events, acknowledged: books.acknowledged }
 }
 
+function workloadOf(
+  chance: Chance,
+  isCalm: boolean,
+  kind: Record<'isBatch' | 'untilEnd' | 'hasOldData' | 'hasQuota', boolean>,
+): Workload {
+  if (kind.hasOldData) return new OldData(chance)
+  return kind.isBatch || kind.untilEnd ? new BatchModel(chance, isCalm, kind) : new Books()
+}
+
+/** Gives the instances together a write quota, which their backlog exceeds. */
+async function limitWrites(site: BrokerSite): Promise<void> {
+  site.note('write quota')
+  const cluster = new Process('limiter', '10.0.5.25', site).connect()
+  const quota = { producer_byte_rate: site.world.chance.pick([10_000, 30_000]) }
+  await during(
+    site.world,
+    'the quota',
+    new Admin(cluster).alterClientQuotas({ 'client-id': limitedClient }, quota),
+  )
+  await during(site.world, 'the limiter has left', cluster.close())
+}
+
 /** Starts the brokers, and creates the topics of a workload. */
 export async function startWithTopics(site: BrokerSite, { topics }: Workload = new Books()): Promise<void> {
   const { world, cluster } = site
@@ -119,6 +156,7 @@ async function begin(
   disks: readonly Disk[],
 ): Promise<Scene> {
   await startWithTopics(site, workload)
+  if (variant.clientId === limitedClient) await limitWrites(site)
   if (workload.filling)
     await during(
       site.world,
@@ -159,12 +197,13 @@ async function finish(
   const reader = new Host('reader', '10.0.5.3', site, books.reading)
   reader.start()
   const deadlineMs = world.nowMs + recoveryMs
-  const isSettled = () => world.nowMs > assigned.atMs + settledMs
+  const isFinished = () => books.untilEnd === true && site.events.has('run finished')
+  const isSettled = () => (books.untilEnd ? isFinished() : world.nowMs > assigned.atMs + settledMs)
   while ((books.mistakes(demand).length > 0 || !isSettled()) && world.nowMs < deadlineMs) {
-    if (hosts.every(({ isRunning }) => !isRunning)) world.chance.pick(hosts).start()
+    if (!isFinished() && hosts.every(({ isRunning }) => !isRunning)) world.chance.pick(hosts).start()
     await world.pass(500)
   }
-  if (!isSettled()) site.problems.push('the tasks keep moving')
+  if (!isSettled()) site.problems.push(books.untilEnd ? 'the run does not end' : 'the tasks keep moving')
   site.problems.push(...books.mistakes(demand).slice(0, 5))
   await beforeStop()
   await ended(site, hosts)

@@ -132,7 +132,7 @@ test('a record from the future is named and costs no other, and late records are
     warnings[0]!,
     /^task 0_0 has read words-0 offset 1, which is dated 2099-01-01.*maxTimestampAhead/,
   )
-  assert.match(warnings[1]!, /as late, such as words-0 offset 62.* raise the window's grace/)
+  assert.match(warnings[1]!, /as late, such as words-0 offset 62.* a longer grace/)
   await instance.stop()
   await run(first)
   await send(late)

@@ -265,3 +265,33 @@ for (const [name, steps] of Object.entries(histories))
       )
       assert.deepEqual(site.problems, [])
     })
+
+test('a window that the earlier release has dropped never starts again, in an upgrade or after a rollback', {
+  skip: checkout === undefined && 'PREVIOUS names no checkout',
+}, async () => {
+  const { world, site, send, at, warnings } = await shopStage(() => {})
+  const [older, newer] = [await previous(), { ...present, Instance }]
+  const disk = new Disk()
+  /** Runs a release on records of these hours, and returns the counts that it emits. */
+  async function counts(release: Release, ...hours: number[]): Promise<number[]> {
+    const emitted: number[] = []
+    const application = release.app('app')
+    application
+      .stream(release.topic(words.name, { value: release.text }))
+      .groupByKey()
+      .window(release.tumbling('1h'))
+      .count('counts')
+      .toStream()
+      .peek(count => void emitted.push(count))
+    const stop = await start({ site, warnings }, release, application, undefined, { address: first, disk })
+    await send(...hours.map(hour => at((hour - 100) * hourMs)))
+    await world.pass(5_000)
+    await stop()
+    return emitted
+  }
+  assert.deepEqual(await counts(older, 0, 10), [1, 1])
+  assert.deepEqual(await counts(newer, 0, 10, 20, 10), [2, 1, 3])
+  assert.deepEqual(await counts(older, 10, 30), [1])
+  assert.deepEqual(await counts(newer, 10, 20, 30), [2])
+  assert.deepEqual(site.problems, [])
+})

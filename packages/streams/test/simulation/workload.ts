@@ -20,6 +20,8 @@ export interface Workload {
   readonly hasWrongClocks?: boolean
   /** Whether a long pause closes windows for which the writer will still send records. */
   readonly closesWhenIdle?: boolean
+  /** Whether the application runs to the end of the backlog. */
+  readonly untilEnd?: boolean
   mistakes(demand: Demand): string[]
 }
 

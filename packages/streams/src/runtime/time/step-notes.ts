@@ -98,7 +98,7 @@ export class StepNotes {
 }
 
 function namesOf({ name, operator: { stores = [] } }: Node): string[] {
-  const own = ['time', 'closed', 'clock', 'floor'].map(kind => `${name} ${kind}`)
+  const own = ['time', 'closed', 'clock', 'floor', 'gone'].map(kind => `${name} ${kind}`)
   return [...own, ...stores.map(store => `${store.name} time`)]
 }
 
