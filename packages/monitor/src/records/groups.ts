@@ -12,6 +12,16 @@ export type GroupVerdict = 'keeping-up' | 'falling-behind' | 'stuck' | 'empty' |
  * One sample of a consumer group. Topic `consumer-lag`, key: the group's id. A tombstone follows when the
  * group is deleted.
  */
+/** The records that a step of a stream application has dropped as late, since the last hour without any. */
+export interface LateRecords {
+  step: string
+  records: number
+  /** How far the oldest of them was behind the step's watermark. */
+  maxLateMs: number
+  /** The time of the last drop. */
+  ts: number
+}
+
 export interface GroupRecord extends ConsumerLagRecord, GroupLosses {
   state: string
   /** A lower bound on the age of the oldest unconsumed record, in milliseconds; 0 if there is no lag. */
@@ -60,6 +70,8 @@ export interface GroupRecord extends ConsumerLagRecord, GroupLosses {
   presumed?: { topic: string; partition: number; offset: number; isUnassigned?: true }[]
   /** Records that the group may or may not have read, because it has not committed their partitions. They are not in `lag`. */
   unknown?: number
+  /** For a stream application, up to 20 steps that have dropped records as late. */
+  late?: LateRecords[]
   /** Up to 20 topics in which the group has lag. */
   lagging?: string[]
   /**

@@ -5,6 +5,7 @@ import { anomalyRules } from './anomaly-rules.ts'
 import { groupRules } from './groups/group-rules.ts'
 import { lossRules } from './groups/loss-rules.ts'
 import { queueRules } from './groups/queue-rules.ts'
+import { streamRules } from './groups/stream-rules.ts'
 import { brokerRules } from './kafka/broker-rules.ts'
 import { clientRules } from './kafka/client-rules.ts'
 import { namingOtherFiles } from './kafka/disk-users.ts'
@@ -37,6 +38,7 @@ export const rules: readonly Rule[] = [
   ...clientRules,
   ...lossRules,
   ...queueRules,
+  ...streamRules,
   ...quorumRules,
   ...layoutRules,
   ...remoteStorageRules,

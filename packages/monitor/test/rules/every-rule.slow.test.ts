@@ -109,6 +109,7 @@ const scenes: Record<string, Scene> = {
   UnreadRecordsDeleted: {
     groups: [{ belowStart: 5, lost: { records: 5, topics: ['a'], ts: startMs, waitedMs: 0 } }],
   },
+  LateRecordsDropped: { groups: [{ late: [{ step: 'hourly', records: 5, maxLateMs: 9e6, ts: startMs }] }] },
   JobsDropped: { groups: [{ dropped: { records: 5, topics: ['a'], ts: startMs } }] },
   NewDeadLetters: { brokers: { deadLetters: [{ topic: 'failed', source: 'a', ts: startMs }] } },
   UnreadRecordsExpiring: {

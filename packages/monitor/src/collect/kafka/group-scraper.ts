@@ -20,6 +20,7 @@ import { type PageTls, type ReadPage, readPage } from '../read-page.ts'
 import { DeletedJobs, deletedJobsQuery } from './deleted-jobs.ts'
 import { type GroupOffsets, readGroups, readOffsets, subscribedTopics } from './group-offsets.ts'
 import { countsJobs, jobCounts, jobsQuery } from './job-counts.ts'
+import { lateRecordsIn } from './late-records.ts'
 import { OpenTransactions } from './open-transactions.ts'
 import { failingJobsOf } from './queue-records.ts'
 import { ReadableOffsets } from './readable-offsets.ts'
@@ -175,6 +176,8 @@ export class GroupScraper {
       if (presumed.length > 0) record.presumed = presumed.slice(0, maxPresumedNamed)
       if (unknown > 0) record.unknown = unknown
       if (unsubscribed.length > 0) record.unsubscribed = unsubscribed
+      const late = lateRecordsIn(group.committed, ts)
+      if (late.length > 0) record.late = late
       const watched = this.#watched.get(group.groupId)!
       watched.dropped = this.#deletedJobs.droppedOf(group.groupId, watched.dropped, ts)
       if (watched.dropped !== undefined) record.dropped = watched.dropped

@@ -7,6 +7,8 @@ interface GroupLists {
   all: readonly GroupRecord[]
   /** The groups with unread, lost, dropped or expiring records, or with an offset beyond the end of its log. */
   behind: readonly GroupRecord[]
+  /** The stream applications that have dropped late records. */
+  late: readonly GroupRecord[]
 }
 
 const cache = new WeakMap<Dictionary<GroupRecord>, GroupLists>()
@@ -17,7 +19,7 @@ export function listsOf(groups: Dictionary<GroupRecord>): GroupLists {
     const behind = all.filter(
       ({ lag, lost, dropped, expiry, beyondEnd }) => lag > 0 || lost || dropped || expiry || beyondEnd,
     )
-    cache.set(groups, { all, behind })
+    cache.set(groups, { all, behind, late: all.filter(({ late }) => late !== undefined) })
   }
   return cache.get(groups)!
 }
