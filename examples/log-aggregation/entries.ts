@@ -27,6 +27,11 @@ export function splitEntries(text: string): string[] {
     .filter(entry => entry !== '')
 }
 
+/** Whether a line belongs to the entry before it, as `splitEntries` sees it. */
+export function continuesEntry(line: string): boolean {
+  return /^([ \t]|Caused by)/.test(line)
+}
+
 /** Reads pino's JSON, or any text with an ISO date and a level, such as log4j's. Add your own formats here. */
 export function parse(text: string, nowMs: number): Fields {
   const { atMs, level, message } = parsePino(text) ?? parseText(text)

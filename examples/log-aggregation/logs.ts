@@ -14,10 +14,10 @@ const levels = summary({
 /** The shipper uses the service as the key. */
 export const totals = all.groupByKey().aggregate('totals', levels)
 
-/** A shipper may be down for an hour, and its entries still count in the minute in which they were logged. */
+/** A shipper may be down for days, and its entries still count in the minute in which they were logged. */
 export const perMinute = all
   .groupByKey()
-  .window(tumbling('1m', { grace: '1h', keep: '1d' }))
+  .window(tumbling('1m', { keep: '1d' }))
   .aggregate('per-minute', levels)
 
 /** An inverted index. The keys of one word are adjacent, and sort from the newest entry to the oldest. */

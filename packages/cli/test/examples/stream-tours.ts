@@ -20,6 +20,7 @@ export async function logAggregation(reader: Reader): Promise<void> {
   await run()
   await runUntil(/the kettle is empty/)
   await start().shows(/shipping/)
+  assert.match(await run(), /info.*warn.*error[\s\S]*\d+ entries in \d+ files/)
   const url = await killAndScale(reader, 'shipper', 'main')
   await eventually(() => assert.ok(existsSync(join(logs, 'shop.log.1'))))
   freeze('services')
