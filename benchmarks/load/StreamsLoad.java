@@ -1,3 +1,4 @@
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -15,6 +16,7 @@ public class StreamsLoad {
   public static void main(String[] args) throws Exception {
     String workload = args[1];
     boolean isRestore = workload.startsWith("restore-"), isBuild = workload.startsWith("build-");
+    boolean isLines = workload.startsWith("lines-");
     CountDownLatch built = new CountDownLatch(1);
     StreamsBuilder b = new StreamsBuilder();
     if (isRestore) b.<String, String>stream("empty").toTable(Materialized.as("state"));
@@ -22,6 +24,14 @@ public class StreamsLoad {
       long rows = Long.parseLong(workload.split("-")[1]);
       b.<String, String>stream("rows-" + rows).peek((k, v) -> { if (++seen == rows) built.countDown(); })
           .groupByKey().reduce((old, row) -> row, Materialized.as("state"));
+    } else if (isLines) {
+      long lines = Long.parseLong(workload.split("-")[1]);
+      ObjectMapper json = new ObjectMapper();
+      // The grace period covers the whole day, because the hosts' files follow each other.
+      b.<String, String>stream("access-logs").selectKey((k, line) -> serviceOf(json, line)).repartition()
+          .peek((k, v) -> { if (++seen == lines) built.countDown(); })
+          .groupByKey().windowedBy(TimeWindows.ofSizeAndGrace(Duration.ofHours(1), Duration.ofDays(2))).count(Materialized.as("counts"))
+          .toStream((k, v) -> k.key()).mapValues(n -> n.toString()).to("out");
     } else describe(workload, b, b.<String, String>stream("left").peek((k, v) -> take()));
     Properties p = new Properties();
     p.put("application.id", isRestore ? workload : "apache-" + workload);
@@ -30,7 +40,7 @@ public class StreamsLoad {
     p.put("auto.offset.reset", "earliest");
     p.put("default.key.serde", Serdes.StringSerde.class);
     p.put("default.value.serde", Serdes.StringSerde.class);
-    if (workload.equals("exact")) p.put("processing.guarantee", "exactly_once_v2");
+    if (workload.equals("exact") || isLines) p.put("processing.guarantee", "exactly_once_v2");
     // The next run belongs to the same group and must not wait for this one.
     p.put("internal.leave.group.on.close", true);
     KafkaStreams streams = new KafkaStreams(b.build(p), p);
@@ -42,6 +52,12 @@ public class StreamsLoad {
       built.await();
       streams.close();
       System.out.println((cpuNs() - beganNs) / 1e9 + " " + procValue("io", "write_bytes:") + " " + procValue("status", "VmHWM:") * 1024);
+      System.exit(0);
+    }
+    if (isLines) {
+      built.await();
+      streams.close();
+      System.out.println((cpuNs() - beganNs) / 1e9 + " " + procValue("status", "VmHWM:") * 1024);
       System.exit(0);
     }
     if (!isRestore) Thread.currentThread().join();
@@ -58,6 +74,14 @@ public class StreamsLoad {
       case "window": case "exact": left.groupByKey().windowedBy(TimeWindows.ofSizeWithNoGrace(Duration.ofMinutes(1))).count(Materialized.as("counts"))
           .toStream((k, v) -> k.key()).mapValues(n -> n.toString()).to("out"); break;
       case "join": left.join(b.stream("right"), (x, y) -> x + y, JoinWindows.ofTimeDifferenceWithNoGrace(Duration.ofSeconds(1))).to("out"); break;
+    }
+  }
+
+  static String serviceOf(ObjectMapper json, String line) {
+    try {
+      return json.readTree(line).get("service").asText();
+    } catch (java.io.IOException e) {
+      throw new java.io.UncheckedIOException(e);
     }
   }
 

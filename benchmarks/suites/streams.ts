@@ -39,6 +39,8 @@ interface Workload {
   readonly title: string
   /** The name by which the load programs know the workload. */
   readonly id: string
+  /** Whether a side cannot run it. */
+  readonly isLackedBy?: (side: Side) => boolean
   readonly fill: (cluster: Cluster) => Promise<void>
   readonly figuresOf: (values: number[]) => Figure[]
 }
@@ -49,21 +51,24 @@ interface Workload {
  */
 export async function* measure(options: Options): AsyncGenerator<Row> {
   const sides = withoutKraft(options.sides)
-  const workloads = [...rateWorkloads(), ...options.stateMb.flatMap(stateWorkloads)]
+  const workloads = [...rateWorkloads(), ...options.stateMb.flatMap(stateWorkloads), ...logWorkloads()]
   for (const workload of workloads.filter(({ title }) => options.isWanted(title))) {
     await using stack = new AsyncDisposableStack()
     // Both sides share a round's broker. The next round needs a new one, without their offsets and state.
     // So does the baseline, which has our application id.
     let broker: { users: string; servers: Servers; bootstrap: string } | undefined
-    const turns = turnsOf(sides, async (side, round) => {
-      const users = `${side.name === 'baseline' ? 'baseline' : 'others'} in round ${round}`
-      if (broker?.users !== users) {
-        await broker?.servers[Symbol.asyncDispose]()
-        const servers = stack.use(new Servers(ours))
-        broker = { users, servers, bootstrap: await prepareBroker(servers, workload) }
-      }
-      return workload.figuresOf(await run(side, workload.id, broker.bootstrap))
-    })
+    const turns = turnsOf(
+      sides.filter(side => !workload.isLackedBy?.(side)),
+      async (side, round) => {
+        const users = `${side.name === 'baseline' ? 'baseline' : 'others'} in round ${round}`
+        if (broker?.users !== users) {
+          await broker?.servers[Symbol.asyncDispose]()
+          const servers = stack.use(new Servers(ours))
+          broker = { users, servers, bootstrap: await prepareBroker(servers, workload) }
+        }
+        return workload.figuresOf(await run(side, workload.id, broker.bootstrap))
+      },
+    )
     yield* await inRounds(options, turns)
   }
 }
@@ -111,6 +116,47 @@ function stateWorkloads(mb: number): Workload[] {
       figuresOf: ([cpuSeconds]) => [less(restoreTitle(mb), 'CPU s', cpuSeconds!)],
     },
   ]
+}
+
+/** Kafka Streams has no percentiles, and release 0.7 cannot run to the end of its input. */
+function logWorkloads(): Workload[] {
+  const titles = { lines: 'log files: count', report: 'log files: percentiles and distinct users' }
+  return Object.entries(titles).map(([kind, title]) => ({
+    title,
+    id: `${kind}-${recordCount}`,
+    isLackedBy: side => side.name === 'baseline' || (kind === 'report' && !('root' in side)),
+    fill: fillWithLogs,
+    figuresOf: ([cpuSeconds, memoryBytes]) => [
+      less(title, 'CPU s', cpuSeconds!),
+      less(`${title}: peak memory (RSS)`, 'MB', memoryBytes! / 1e6),
+    ],
+  }))
+}
+
+/** The access logs of three hosts for one day, loaded one after another. */
+async function fillWithLogs(cluster: Cluster): Promise<void> {
+  const topic = 'access-logs'
+  const services = ['orders', 'shipping', 'search', 'billing', 'accounts']
+  const dayMs = 86_400_000
+  const linesPerHost = Math.ceil(recordCount / 3)
+  const startMs = Date.now() - dayMs
+  await new Admin(cluster).createTopics([{ name: topic, partitions }])
+  await using producer = new Producer(cluster)
+  for (let i = 0; i < recordCount; i++) {
+    const timeMs = startMs + Math.floor(((i % linesPerHost) * dayMs) / linesPerHost)
+    const service = services[randomInt(services.length)]
+    const line = {
+      time: new Date(timeMs).toISOString(),
+      host: `web-${1 + Math.floor(i / linesPerHost)}`,
+      service,
+      path: `/${service}/${randomInt(200)}`,
+      status: 200,
+      ms: Math.ceil(Math.exp(7 * Math.random())),
+      user: `u${randomInt(50_000)}`,
+    }
+    producer.add(topic, i % partitions, null, JSON.stringify(line), timeMs)
+    if (producer.bufferedBytes > 16_000_000) await producer.flush()
+  }
 }
 
 function fillWithEvents(cluster: Cluster, topic: string): Promise<void> {
@@ -161,7 +207,7 @@ async function run(side: Side, workload: string, bootstrap: string): Promise<num
   // The packages of a baseline up to 0.7 export their sources only under this condition.
   const program =
     'root' in side
-      ? [process.execPath, '--conditions=source', loadProgramIn(side.root)]
+      ? [process.execPath, '--conditions=source', loadProgramIn(side.root, workload)]
       : ['java', '-Xmx1g', '-cp', classpath('kafka-streams'), file('StreamsLoad.java')]
   // Workloads with state get a further millisecond for each row.
   const timeout = longestRunMs + Number(workload.split('-')[1] ?? 0)
@@ -177,6 +223,7 @@ async function run(side: Side, workload: string, bootstrap: string): Promise<num
 }
 
 /** A baseline runs its own copy of the program, which earlier releases keep in another folder. */
-function loadProgramIn(root: string): string {
-  return join(root, globSync('benchmarks/**/streams-load.ts', { cwd: root })[0]!)
+function loadProgramIn(root: string, workload: string): string {
+  const name = /^(lines|report)-/.test(workload) ? 'streams-logs' : 'streams-load'
+  return join(root, globSync(`benchmarks/**/${name}.ts`, { cwd: root })[0]!)
 }

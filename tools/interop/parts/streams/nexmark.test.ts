@@ -27,7 +27,7 @@ interface Rig {
   readonly events: readonly NexmarkEvent[]
   readonly producer: Producer
   /** Starts a process with all queries on the named state folder, and waits until each has a running task. */
-  start(folder: string): Promise<Worker>
+  start(folder: string, mode?: 'untilEnd'): Promise<Worker>
 }
 
 const scenarios: Record<string, (rig: Rig) => Promise<void>> = {
@@ -53,6 +53,20 @@ const scenarios: Record<string, (rig: Rig) => Promise<void>> = {
     await Promise.all([restarted.stop(), writeSome()])
   },
 }
+
+/** It gets no closing bids, and all windows are compared. */
+async function untilEnd({ events, producer, start }: Rig): Promise<void> {
+  const half = Math.floor(events.length / 2)
+  await write(producer, [...events.slice(half), ...events.slice(0, half)], 5_000)
+  await (await start('a', 'untilEnd'))[Symbol.asyncDispose]()
+  const instance = await start('a', 'untilEnd')
+  const unfinished = () => all.filter(query => !instance.lines.includes(`${idOf(query)} done`))
+  await until(
+    () => unfinished().length === 0,
+    () => `the queries ${unfinished()} do not end`,
+  )
+}
+scenarios['to the end of an unsorted backlog, with a kill'] = untilEnd
 
 /** The events end with a much later bid on each partition, which closes all earlier windows. */
 async function prepareInput() {
@@ -83,22 +97,27 @@ async function compare(
   const instances: Worker[] = []
   const warnings = () =>
     instances.flatMap(({ lines }) => lines.filter(line => line.includes(' warning '))).join('\n')
-  const start = async (folder: string) => {
+  const start = async (folder: string, mode = '') => {
     const args = [pathOf('nexmark/instance.ts'), bootstrapServers, join(state.path, folder)]
     const instance = stack.use(new Worker(process.execPath, args))
     instances.push(instance)
-    for (const query of all) instance.tell(`${query} ${idOf(query)}`)
+    for (const query of all) instance.tell(`${query} ${idOf(query)} ${mode}`)
     await until(
-      () => instance.hasEnded || all.every(query => instance.lines.includes(`${idOf(query)} restored `)),
+      () =>
+        instance.hasEnded ||
+        all.every(query =>
+          ['restored ', 'done'].some(word => instance.lines.includes(`${idOf(query)} ${word}`)),
+        ),
       warnings,
     )
     if (instance.hasEnded) await instance.stop()
     return instance
   }
   await scenario({ events: generated, producer, start })
-  await producer.send(closing)
+  const complete = scenario === untilEnd ? answersTo(all, generated) : null
+  if (complete === null) await producer.send(closing)
 
-  const expectedOf = (query: Query) => closedBy(closingMs - 1, answers.get(query)!)
+  const expectedOf = (query: Query) => complete?.get(query) ?? closedBy(closingMs - 1, answers.get(query)!)
   const differencesOf = async (query: Query) =>
     differences(expectedOf(query), await resultsIn(cluster, idOf(query), query))
   for (const query of all) {
