@@ -6,7 +6,7 @@ import org.apache.kafka.common.serialization.*;
 
 /**
  * Reads the topic `numbers` with default settings until it has the wanted number of records, or gets no new one for a minute. A value that
- * is not an int32 cannot be deserialized. Prints how many different records it has got, and how many in all.
+ * is not an int32 cannot be deserialized. Prints how many different records it has got.
  *
  *     MalformedJob.java bootstrap count
  */
@@ -14,20 +14,20 @@ public class MalformedJob {
   public static void main(String[] args) {
     Map<String, Object> settings = Map.of("bootstrap.servers", args[0], "group.id", "adders");
     Set<Integer> done = new HashSet<>();
-    int all = 0;
     try (var worker = new KafkaShareConsumer<>(settings, new StringDeserializer(), new IntegerDeserializer())) {
       worker.subscribe(List.of("numbers"));
       long lastMs = System.currentTimeMillis();
       while (done.size() < Integer.parseInt(args[1]) && System.currentTimeMillis() - lastMs < 60_000)
         try {
           for (var job : worker.poll(Duration.ofMillis(500))) {
-            all++;
             if (done.add(job.value())) lastMs = System.currentTimeMillis();
           }
         } catch (RecordDeserializationException malformed) {
           // The consumer releases the record, and the next poll continues after it.
         }
+      // Closing would release the records of the last poll.
+      worker.commitSync();
     }
-    System.out.println(done.size() + " of " + all);
+    System.out.println(done.size());
   }
 }

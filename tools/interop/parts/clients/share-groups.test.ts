@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { queueProgress, unfinishedJobs } from '@vivarium/kafka-client/internal'
 import { shortLived } from '../../../../packages/test-support/src/java.ts'
 import { LoneBroker } from '../../lone-broker.ts'
 import { classpath, type PeerName, without } from '../../peers.ts'
@@ -63,7 +64,9 @@ test('one malformed record keeps Java’s consumer from none of the 9,999 others
     broker.address,
     '9999',
   ]
-  assert.deepEqual(linesOf(await runProgram('java', [...shortLived, ...program])), ['9999 of 9999'])
-  const [{ offset, lag } = {}] = await admin.listShareGroupOffsets('adders')
-  assert.deepEqual([offset, lag], [7, 1])
+  assert.deepEqual(linesOf(await runProgram('java', [...shortLived, ...program])), ['9999'])
+  // Java's consumer does not acknowledge the records that it returned just before the malformed one, until
+  // their locks have expired and it gets them again.
+  const [position] = await queueProgress(cluster, 'adders')
+  assert.equal([...unfinishedJobs(position!)].at(-1)?.offset, 7)
 })
