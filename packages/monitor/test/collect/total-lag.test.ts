@@ -28,3 +28,16 @@ test('a sample of the groups is partial while a partition that one of them reads
   outage.mock.restore()
   assert.deepEqual(await sample(), whole)
 })
+
+test('the sample of a stream application has the late records that its tasks have committed', async () => {
+  await using servers = await startCluster()
+  await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
+  await servers.createTopic('hits')
+  const ts = Date.now()
+  const metadata = JSON.stringify({ 'late:hourly:records': 3, 'late:hourly:by': 9_000, 'late:hourly:at': ts })
+  await new Admin(cluster).alterConsumerGroupOffsets('logs', [
+    { topic: 'hits', partition: 0, offset: 0, metadata },
+  ])
+  const { groups } = await new GroupScraper('here', cluster, nodeClock).scrape()
+  assert.deepEqual(groups[0]!.late, [{ step: 'hourly', records: 3, maxLateMs: 9_000, ts }])
+})

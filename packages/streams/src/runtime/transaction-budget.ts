@@ -26,6 +26,8 @@ export class TransactionBudget {
   #maxBytes = firstBytes
   #spentBytes = 0
   #begunAtMs = 0
+  /** Every commit takes this long, as with distant brokers, so less work would not save this time. */
+  #fastestCommitMs = Number.POSITIVE_INFINITY
   /** The number of transactions in a row that have timed out. */
   #timeouts = 0
 
@@ -51,10 +53,14 @@ export class TransactionBudget {
     this.#spentBytes = 0
     if (spentBytes === 0) return
     this.#timeouts = 0
-    if (commitMs > targetCommitMs) this.#shrinkTo((spentBytes * targetCommitMs) / commitMs)
+    this.#fastestCommitMs = Math.min(this.#fastestCommitMs, commitMs)
+    const extraMs = commitMs - this.#fastestCommitMs
+    // A stall can delay a commit of any size, so only timeouts take the limit below its first value.
+    if (extraMs > targetCommitMs)
+      this.#shrinkTo(Math.max(firstBytes, (spentBytes * targetCommitMs) / extraMs))
     else {
       this.timeoutMs = this.#usualTimeoutMs
-      if (commitMs < targetCommitMs / 2 && spentBytes > this.#maxBytes / 2) this.#maxBytes *= growth
+      if (extraMs < targetCommitMs / 2 && spentBytes > this.#maxBytes / 2) this.#maxBytes *= growth
     }
   }
 
