@@ -1,4 +1,4 @@
-import { commandToGoOnWithout } from '@vivarium/kafka-protocol/internal'
+import { commandToGoOnWithout } from '@vivarium/kafka-protocol/internal/default-replication'
 import { notesAbout, raisedMinIsr } from '../blame.ts'
 import { probeFacts } from '../facts.ts'
 import { isBrokerListOutdated, isRestarting } from '../presence.ts'
