@@ -108,8 +108,8 @@ const replicatedLoads = produceLoads
   .filter(({ batchBytes, codec }) => batchBytes > 1 && codec === undefined)
   .map((load): Load => ({ ...load, name: load.name.replace('produce', 'three brokers, acks=all') }))
 const replicated = replicatedLoads[0]!
-/** The only load whose writes need the leader's lease. */
-const leased: Load = { ...replicated, name: 'three brokers, acks=1, 16 KB batches', acks: 1 }
+/** Vivarium's brokers wait for the in-sync replicas here too, and Apache's do not. */
+const withAcks1: Load = { ...replicated, name: 'three brokers, acks=1, 16 KB batches', acks: 1 }
 /** With `flush.messages=1`, each replica syncs before it acknowledges. */
 const fsyncLoads = [12, 100].flatMap(partitions =>
   ['off', 'on'].map(
@@ -166,7 +166,7 @@ async function* compareSingleBrokers(options: Options): AsyncGenerator<Row> {
 async function* compareReplication(options: Options): AsyncGenerator<Row> {
   // Java's tools get the clusters that the load of their batch size has warmed.
   const usesJava = options.isWanted(...javaWorkloads)
-  const loads = [...replicatedLoads, leased, ...fsyncLoads].filter(
+  const loads = [...replicatedLoads, withAcks1, ...fsyncLoads].filter(
     load => options.isWanted(load.name) || (usesJava && load === replicated),
   )
   yield* compare(options, 3, loads, async clusters =>

@@ -5,9 +5,7 @@ import { silentLog, sleep } from '@vivarium/platform'
 import { World } from '@vivarium/simulator'
 import type { Broker } from '../src/broker.ts'
 import { IsolationWatch } from '../src/extensions/failover/isolation-watch.ts'
-import { LeaderLease } from '../src/extensions/failover/leader-lease.ts'
 import { PeerWatch } from '../src/extensions/failover/peer-watch.ts'
-import { heartbeatClientId } from '../src/extensions/failover/reachability.ts'
 import { Refutation } from '../src/extensions/failover/refutation.ts'
 import {
   afterObservation,
@@ -161,53 +159,6 @@ test('a broker refutes no suspicion once another process has taken its id', asyn
     await made.world.pass(1_000)
     assert.equal(made.server.suspicion.state, isTaken ? 'suspected' : 'refuted')
   }
-})
-
-/** A lease that the heartbeats of both peers have renewed for a while. */
-async function sceneWithLease() {
-  const made = scene()
-  const lease = new LeaderLease(made.broker)
-  const connection = {}
-  const answerHeartbeats = async (count: number) => {
-    for (let beat = 0; beat < count; beat++) {
-      for (const id of peerIds) lease.answering(heartbeatClientId(id), connection)
-      await made.world.pass(intervalMs)
-    }
-  }
-  await answerHeartbeats(10)
-  return { ...made, lease, answerHeartbeats, isValid: () => made.parts.clock.monotonicMs() < lease.endMs }
-}
-
-test('heartbeats renew a lease without ZooKeeper, but only from the time of the previous response', async () => {
-  const { world, server, answerHeartbeats, isValid } = await sceneWithLease()
-  assert.deepEqual([isValid(), server.probes], [true, 0])
-  await world.pass(2 * intervalMs)
-  await answerHeartbeats(1)
-  await world.pass(intervalMs)
-  assert.equal(isValid(), false)
-})
-
-test('a late reply from ZooKeeper renews no lease', async () => {
-  for (const latencyMs of [1, gracePeriodMs]) {
-    const { world, server, lease, isValid } = await sceneWithLease()
-    await world.pass(maxMissed * intervalMs)
-    server.latencyMs = latencyMs
-    const outcomes: boolean[] = []
-    lease.renew(() => outcomes.push(isValid()))
-    await world.pass(1_000)
-    assert.deepEqual(outcomes, [latencyMs < gracePeriodMs])
-  }
-})
-
-test('after a gap, heartbeats renew a lease only when no suspicion stands', async () => {
-  const { world, server, answerHeartbeats, isValid } = await sceneWithLease()
-  await world.pass(maxMissed * intervalMs)
-  server.suspicion = suspected
-  await answerHeartbeats(5)
-  assert.equal(isValid(), false)
-  server.suspicion = { ...suspected, state: 'refuted' }
-  await answerHeartbeats(5)
-  assert.equal(isValid(), true)
 })
 
 test('a broker is isolated only while both its peers and ZooKeeper are silent, and sends one probe at a time', async () => {

@@ -18,3 +18,23 @@ test('a loss that the controller knows of does not return after a power loss', a
     assert.ok(!isMarked(), `seed ${seed}`)
   }
 })
+
+test('after a power loss, torn writes are expected until a startup has recovered the logs', async () => {
+  const world = new World(1)
+  const machine = world.machine('10.0.0.1')
+  machine.disk.install('/kafka/meta.properties', '')
+  for (const name of ['recovery-point-offset-checkpoint', 'replication-offset-checkpoint'])
+    machine.disk.install(`/kafka/${name}`, '0\n1\n#synced 0 1\n')
+  const expectsTornWrites = async ({ isKilledEarly }: { isKilledEarly: boolean }) => {
+    const losses = new LostRecords({ disk: machine.start().disk, log: silentLog })
+    await during(world, losses.find(['/kafka'], { isNewCluster: false }))
+    if (!isKilledEarly) await during(world, losses.recovered())
+    machine.kill()
+    return !losses.untorn.has('/kafka')
+  }
+  await expectsTornWrites({ isKilledEarly: false })
+  machine.losePower()
+  assert.equal(await expectsTornWrites({ isKilledEarly: true }), true)
+  assert.equal(await expectsTornWrites({ isKilledEarly: false }), true)
+  assert.equal(await expectsTornWrites({ isKilledEarly: false }), false)
+})

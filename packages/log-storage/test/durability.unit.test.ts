@@ -136,7 +136,7 @@ test('with flush.messages=1 the records of a killed process are synced before th
     directory.machine.kill()
     const again = (await directory.open(config)).get('t', 0)!
     const { logEndOffset } = again
-    assert.equal(again.writtenOffset, logEndOffset, `seed ${seed}`)
+    assert.equal(again.safeOffset, logEndOffset, `seed ${seed}`)
     directory.machine.losePower()
     assert.equal((await directory.open(config)).get('t', 0)!.logEndOffset, logEndOffset, `seed ${seed}`)
   }
@@ -149,14 +149,14 @@ test('when flush.messages is lowered, records become durable without another wri
   await directory.run(log.written())
   log.config = { ...log.config, syncsEachWrite: true }
   await directory.run(log.written())
-  assert.equal(log.writtenOffset, 1)
+  assert.equal(log.safeOffset, 1)
 })
 
 test('with flush.messages=1 a log that restarts at another offset is safe immediately', async () => {
   const directory = new SimulatedDirectory(1)
   const log = await directory.run((await directory.open({ syncsEachWrite: true })).create('t', 0))
   await directory.run(log.truncateFullyAndStartAt(26))
-  assert.equal(log.writtenOffset, 26)
+  assert.equal(log.safeOffset, 26)
 })
 
 test('a sync skips the segments that were erased to free a full disk', async () => {

@@ -131,6 +131,32 @@ describe('writing', () => {
     }
   })
 
+  test('after a graceful restart, the first writes of all logs share one sync too', async () => {
+    const scene = await new Scene(1).begin(50)
+    await scene.run(scene.directory.close())
+    scene.machine.kill()
+    await scene.restart()
+    await scene.world.pass(1_000)
+    await scene.writeAll('second')
+    assert.deepEqual(new Set(scene.logs.map(log => log.recoveryPoint)), new Set([1]))
+    scene.machine.losePower()
+    assert.deepEqual(await scene.restart(), ['first', 'second'])
+  })
+
+  test('on an overloaded disk, the journal grows within its bound, and adds no syncs', async () => {
+    const scene = new Scene(1)
+    scene.journalBytes = 40_000
+    await scene.begin(100)
+    Object.assign(scene.machine.disk.faults, { latencyMs: [20, 21], stallRate: 0 })
+    const values = Array.from({ length: 40 }, (_, i) => `value ${i}`)
+    await scene.writeAll(...values)
+    // A file takes a little over two rounds at its usual size. It is released once, with one sync of each log.
+    assert.ok(scene.syncs.filter(path => path === segment).length <= values.length / 4)
+    assert.ok(scene.fileAt(firstFile).length <= 2 * (4 * 20_000 + 20_000))
+    scene.machine.losePower()
+    assert.deepEqual(await scene.restart(), ['first', ...values])
+  })
+
   test('a quiet journal keeps no bytes of a deleted log', async () => {
     const scene = new Scene(1)
     scene.journalBytes = 8_000
@@ -174,7 +200,7 @@ describe('writing', () => {
     const scene = await new Scene(1).begin()
     scene.machine.disk.faults.errorRate = 1
     await assert.rejects(scene.writeAll('a'), /EIO/)
-    assert.equal(scene.log.writtenOffset, 1)
+    assert.equal(scene.log.safeOffset, 1)
     assert.notEqual(scene.directory.failure, null)
   })
 
@@ -201,8 +227,22 @@ describe('a replay', () => {
       await scene.world.pass(delayMs)
       scene.machine.losePower()
       assert.deepEqual(await scene.restart(), ['first', 'a', 'b', 'c'])
+      assert.equal(scene.lossCount, 0)
     }
   })
+
+  for (const removed of [journalNames, journalNames.slice(1)])
+    test(`reports lost records if somebody has removed ${removed.join(' and ')}`, async () => {
+      const scene = await new Scene(1).begin()
+      await scene.writeAll('a')
+      scene.machine.losePower()
+      const { disk } = scene.machine.start()
+      for (const name of removed) await scene.run(disk.remove(`/logs/${name}`))
+      scene.machine.kill()
+      await scene.restart()
+      assert.equal(scene.lossCount, 1)
+      assert.match(scene.messages.join(), /journal of \/logs is missing/)
+    })
 
   test('does not revive truncated records, and keeps those that were written afterwards', async () => {
     for (const later of [[], ['a longer record']]) {

@@ -31,7 +31,7 @@ function logThatIsCompactedDuringARead(): ReadableLog {
     catalogue.segments = [first, compacted, third]
     return null
   }
-  return new ReadableLog({ catalogue, files, writer: { writtenOffset: 30, idle: async () => {} } } as never)
+  return new ReadableLog({ catalogue, files, writer: { readableOffset: 30, idle: async () => {} } } as never)
 }
 
 test('a fetch skips no segment that is replaced while an earlier one is read', async () => {

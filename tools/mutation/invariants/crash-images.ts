@@ -10,8 +10,8 @@ export const crashImages: Breaches = {
   'log-storage/src/log-writer.ts': [
     // Acknowledges what is only in the page cache.
     {
-      right: 'Math.min(this.#writtenOffset, this.#recoverableOffset) :',
-      wrong: 'this.#writtenOffset :',
+      right: 'Math.min(this.#readableOffset, this.#recoverableOffset) :',
+      wrong: 'this.#readableOffset :',
       ...afterCrashes,
     },
   ],

@@ -89,42 +89,12 @@ export const failover: Breaches = {
       title: 'a broker with a hung disk reports the disk',
     },
   ],
-  'broker/src/extensions/failover/leader-lease.ts': [
+  'broker/src/replication/acknowledgements.ts': [
     {
-      right: '[minObservers - 1]',
-      wrong: '[Math.max(minObservers, ends.length) - 1]',
-      test: 'broker/test/simulation/leader-lease.unit.test.ts',
-      title: 'a leader that two peers have replaced',
-    },
-    {
-      right: "await zookeeper.multi([{ op: 'check', path: paths.broker(id), version: -1 }])",
-      wrong: '',
-      test: 'broker/test/simulation/leader-lease.unit.test.ts',
-      title: 'gets no lease from an outdated ZooKeeper server',
-    },
-    {
-      right: 'before.answeredMs + leaseMs',
-      wrong: 'nowMs + leaseMs',
-      test: 'broker/test/failover-races.unit.test.ts',
-      title: 'heartbeats renew a lease without ZooKeeper',
-    },
-    {
-      right: 'if (hasReturned ||',
-      wrong: 'if (true ||',
-      test: 'broker/test/failover-races.unit.test.ts',
-      title: 'heartbeats renew a lease without ZooKeeper',
-    },
-    {
-      right: 'askedMs + gracePeriodMs',
-      wrong: 'clock.monotonicMs() + gracePeriodMs',
-      test: 'broker/test/failover-races.unit.test.ts',
-      title: 'a late reply from ZooKeeper renews no lease',
-    },
-    {
-      right: 'if (nowMs < trustedUntilMs) ',
-      wrong: '',
-      test: 'broker/test/failover-races.unit.test.ts',
-      title: 'only when no suspicion stands',
+      right: 'else if (!needsFollowers) settle',
+      wrong: 'else if (true) settle',
+      test: 'broker/test/simulation/acks-one.unit.test.ts',
+      title: 'a leader that only clients reach',
     },
   ],
   'broker/src/extensions/failover/isolation-watch.ts': [

@@ -85,8 +85,8 @@ export function hasSpaceToFollow({ reserve, topic }: PartitionLog): boolean {
 }
 
 /** Whether records that the log has already accepted cannot be written, because the disk has filled since. */
-export function waitsForSpace({ reserve, writtenOffset, logEndOffset }: PartitionLog): boolean {
-  return reserve?.hasWaitingWrites === true && writtenOffset < logEndOffset
+export function waitsForSpace({ reserve, safeOffset, logEndOffset }: PartitionLog): boolean {
+  return reserve?.hasWaitingWrites === true && safeOffset < logEndOffset
 }
 
 /**

@@ -113,7 +113,7 @@ export class ReplicaFetcher {
     const followed = this.#plan.add(partition)
     const { log } = partition
     // The records of an earlier role may still be on their way to the disk.
-    if (log.writtenOffset < log.logEndOffset) void this.#write(followed, log)
+    if (log.safeOffset < log.logEndOffset) void this.#write(followed, log)
     this.#wake?.()
     this.#leaveIfLate()
     if (this.#isRunning || this.#isStopped) return

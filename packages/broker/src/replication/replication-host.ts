@@ -8,7 +8,6 @@ import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
 import type { EarlyRequests } from '../requests/early-requests.ts'
 import type { BrokerSettings } from '../settings.ts'
-import type { Lease } from './acknowledgements.ts'
 import type { OrphanHost } from './orphan-logs.ts'
 import type { Partition } from './partition.ts'
 
@@ -24,12 +23,12 @@ export interface ReplicationHost {
   readonly metadata: MetadataCache
   readonly features: {
     readonly hasDiskRecovery: boolean
+    readonly replacesSilentBrokers: boolean
     readonly derivesMinIsr: boolean
     isOutdated(broker: number, epoch: number): boolean
     surveysReplicas(controllerId: number): Promise<boolean>
     comparesReplicas(controllerId: number): Promise<boolean>
   }
-  readonly lease: Lease
   readonly earlyRequests: EarlyRequests
   readonly metrics: BrokerMetrics
   readonly zookeeper: ZooKeeperSession

@@ -157,6 +157,8 @@ test('a broker reports why it is not ready, and problems for the operator', asyn
   await until(
     () => broker.notReadyBecause().length > 0,
     () => cluster.log(),
+    // The broker stays ready for the minute that its session may last.
+    120_000,
   )
   assert.match(broker.notReadyBecause()[0]!, /lost its connection to ZooKeeper/)
   assert.match(broker.problems()[0]!, /connection to ZooKeeper is lost/)

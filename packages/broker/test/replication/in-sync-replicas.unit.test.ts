@@ -16,7 +16,7 @@ function ledPartition(replicas: number[], topicId: string | null = null, index =
     topicId,
     highWatermark: 10,
     logEndOffset: 10,
-    writtenOffset: 10,
+    safeOffset: 10,
     readableOffset: 10,
     noteEpoch: () => {},
   }
@@ -56,7 +56,7 @@ function leader(replicas = [1, 2]) {
     led.followerFetched(partition, 2, { fetchOffset, logStartOffset: 0, brokerEpoch: -1 })
   const append = () => {
     led.beforeAppend(partition)
-    Object.assign(log, { logEndOffset: 11, writtenOffset: 11, readableOffset: 11 })
+    Object.assign(log, { logEndOffset: 11, safeOffset: 11, readableOffset: 11 })
   }
   return { world, partition, led, proposals, fetch, append }
 }

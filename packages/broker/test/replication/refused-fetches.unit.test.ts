@@ -40,7 +40,7 @@ async function follow(minutes: number, codeAt: (elapsedMs: number) => number) {
     backoffMs: 1_000,
   }
   const fetcher = new ReplicaFetcher({ leader: 1, id: 0 }, options as never)
-  const offsets = { logStartOffset: 0, logEndOffset: 10, writtenOffset: 10 }
+  const offsets = { logStartOffset: 0, logEndOffset: 10, safeOffset: 10 }
   fetcher.add({
     ...{ topic: 'orders', partition: 0, leaderEpoch: 1, isLeader: false, followHighWatermark() {} },
     log: { name: 'orders-0', topicId: null, leaderEpochs: { latest: 0 }, ...offsets },

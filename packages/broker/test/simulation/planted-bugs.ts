@@ -45,8 +45,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   'lets the leader alone acknowledge': {
     file: `${replication}/acknowledgements.ts`,
-    right: 'if (batch.acks === -1) this.#unreplicated.push(batch)',
-    wrong: 'if (batch.acks === -1 && batch.timer === null) this.#unreplicated.push(batch)',
+    right: 'if (batch.acks === -1) this.#uncommitted.push(batch)',
+    wrong: 'if (batch.acks === -1) settle(batch, errorCode.NONE)',
   },
   'elects a leader in the epoch of the last one': {
     file: `${controller}/partition-states.ts`,
@@ -116,7 +116,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   'releases the journal before the segments are synced': {
     file: 'log-storage/src/journal/journal.ts',
-    right: 'await eachInParallel(holders.values(), ({ log }) => log.syncCopied())',
+    right: 'await log.syncCopied()',
     wrong: '',
   },
   'replays records that a truncation or a compaction has removed': {

@@ -23,19 +23,30 @@ async function crashAll(site: Scene): Promise<void> {
 }
 
 /** Sends one record, and resolves to the error code. */
-async function writeToLeader(site: Scene, leader: number, key: string, acks = 1): Promise<number> {
+async function writeToLeader(
+  site: Scene,
+  leader: number,
+  key: string,
+  acks = 1,
+  timeoutMs = 1_000,
+): Promise<number> {
   const record = { key: Buffer.from(key), value: Buffer.from('?'), timestampMs: site.cluster.clock.wallMs() }
   const partitionData = [{ index: 0, records: buildBatch({ records: [record] }) }]
-  const request = { acks, timeoutMs: 1_000, topicData: [{ name: 't', partitionData }] }
+  const request = { acks, timeoutMs, topicData: [{ name: 't', partitionData }] }
   const { responses } = await site.run(site.connect().broker(leader, produce, request))
   return responses[0]!.partitionResponses[0]!.errorCode
+}
+
+/** Makes broker 1 store a record that a follower cannot fetch. The write times out before a failover begins. */
+async function writeUnreplicated(site: Scene, key: string): Promise<void> {
+  assert.equal(await writeToLeader(site, 1, key, 1, 50), errorCode.REQUEST_TIMED_OUT)
 }
 
 /** Broker 1 is down, and has two records that it could not replicate. */
 async function clusterWithUnreplicatedRecords(): Promise<Scene> {
   const site = await cluster()
   site.world.partition([site.server(1).host], [site.server(2).host, site.server(3).host], false)
-  for (const key of ['x', 'y']) assert.equal(await writeToLeader(site, 1, key), 0)
+  for (const key of ['x', 'y']) await writeUnreplicated(site, key)
   await site.kill(1)
   site.world.network.heal()
   return site
@@ -235,8 +246,7 @@ test('a follower that has taken over in a failover keeps the partition, although
   await site.create([1, 2, 3])
   await site.world.pass(2_000)
   site.world.partition([site.server(1).host], [site.server(2).host], false)
-  assert.equal(await writeToLeader(site, 1, 'x'), 0)
-  await site.world.pass(50)
+  await writeUnreplicated(site, 'x')
   await site.kill(1)
   assert.deepEqual([site.state()!.leader, site.logOn(3).logEndOffset], [2, 0])
 })

@@ -100,12 +100,12 @@ test('a follower reports only records that it has written, even if its leader be
   world.machine(made.brokers[1]!.host).disk.faults.latencyMs = [1_000, 1_000]
   const written = client.write(1, 'orders', 0, 'slowly')
   await world.until('the follower has it in memory', 5_000, () => follower!.log.logEndOffset === 1)
-  assert.equal(follower!.log.writtenOffset, 0)
+  assert.equal(follower!.log.safeOffset, 0)
   const { leaderEpoch } = other!
   void made.brokers[2]!.shutDown()
   await world.until('a new epoch has begun', 5_000, () => follower!.leaderEpoch > leaderEpoch)
   await world.until('the leader counts on it', 20_000, () => leader!.highWatermark === 1)
-  assert.deepEqual([follower!.log.writtenOffset, leader!.isr], [1, [1, 2]])
+  assert.deepEqual([follower!.log.safeOffset, leader!.isr], [1, [1, 2]])
   assert.equal(await during(world, 'it is written', written), errorCode.NONE)
 })
 

@@ -162,6 +162,11 @@ test('a former snapshot that has caught up is undeleted like any other replica',
 async function undeleteLongestLog(minIsr: number) {
   const settings = { 'min.insync.replicas': minIsr, 'vivarium.fast.failover.enable': 'false' }
   const site = await clusterWith([1, 2, 3], settings)
+  // The followers must hear of the deletion while they are cut off from broker 1.
+  while (site.server(1).broker!.metadata.controllerId === 1) {
+    await site.run(site.zookeeper.delete('/controller'))
+    await site.world.pass(500)
+  }
   await site.write({ b: '2' })
   const [leader, ...followers] = site.brokers.map(({ host }) => host)
   site.world.partition([leader!], followers, false)

@@ -5,7 +5,7 @@ import { readCheckpoint, writeCheckpoint } from '../checkpoint-file.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import type { KnownState } from '../recovery/log-recovery.ts'
 import type { WorkQueue } from '../work-queue.ts'
-import { highWatermarksFile, markLine, recoveryPointsFile } from './run-mark.ts'
+import { highWatermarksFile, journalLine, markLine, recoveryPointsFile } from './run-mark.ts'
 
 /**
  * The checkpoint files, each of which holds one offset per log. For a log that failed to open, `kept` returns
@@ -82,6 +82,7 @@ export class DirectoryCheckpoints {
   readonly #outdated = new Map(names.map(name => [name, new Set<string>()]))
   /** Whether every log of this run has synced its records before acknowledging them (`run-mark.ts`). */
   #isSynced = true
+  #hasJournal = false
   #hasBegunRun = false
   #marking: Promise<void> | null = null
 
@@ -129,6 +130,12 @@ export class DirectoryCheckpoints {
     return this.#marking
   }
 
+  /** Durably records whether the segments may depend on a journal. */
+  noteJournal(hasJournal: boolean): Promise<void> {
+    this.#hasJournal = hasJournal
+    return this.save('recoveryPoints')
+  }
+
   async saveAll(): Promise<void> {
     await Promise.all(names.map(name => this.save(name)))
   }
@@ -141,6 +148,7 @@ export class DirectoryCheckpoints {
     if (name === 'startOffsets') lines.push([checksumTopic, 0, checksumOf(lines)])
     if (name === 'recoveryPoints' || name === 'highWatermarks')
       lines.push(markLine({ isSynced: this.#isSynced }))
+    if (name === 'recoveryPoints' && this.#hasJournal) lines.push(journalLine)
     const outdated = this.#outdated.get(name)!
     const left = [...outdated]
     await writeCheckpoint(this.#disk, join(this.#path, file), lines)

@@ -9,16 +9,24 @@ import type { ReadableLog } from '../readable-log.ts'
  */
 const checkpointTimeoutMs = 30_000
 
+/** A probe that has waited for this long is content with the progress of some of the logs. */
+const leniencyMs = 100
+
 /**
- * Detects a hung disk. A disk counts as hung if a log has pending writes and none of them completes. A disk
- * that is idle, or slow but making progress, does not count as hung.
+ * Detects a hung disk, or a single hung file on a busy disk.
+ *
+ * A round begins with the logs that have pending writes, and lasts until each of them has made progress. On a slow disk,
+ * that can take many probes, and each of those ends when another log of the round makes progress. Later writes never
+ * count, so a log that hangs is eventually the last one of its round, and then no probe ends.
  */
 export class DiskProgress {
   /** Logs that may have unwritten records. */
   readonly appended = new Set<ReadableLog>()
   readonly #clock: Clock
   readonly #reserve: DiskReserve | undefined
-  #probe: { sinceMs: number; done: Promise<unknown>; end: () => void } | null = null
+  /** The number of writes of the current round that have not made progress yet. */
+  #awaited = 0
+  #probe: ({ sinceMs: number } & PromiseWithResolvers<void>) | null = null
   #checkpoint: { sinceMs: number; done: Promise<unknown> } | null = null
 
   constructor({ clock, reserve }: { clock: Clock; reserve?: DiskReserve | undefined }) {
@@ -43,32 +51,43 @@ export class DiskProgress {
     return checkpoint
   }
 
-  /** Resolves when every log with pending writes has either made progress or failed. */
+  /** Resolves when the disk has shown that it works. */
   async probe(): Promise<void> {
     // Let the probe succeed if the disk is completely full. Writes that wait for space do not indicate a hung
     // device, and the broker must stay in service so that data can be deleted.
-    if (this.#reserve?.isExhausted) return this.#probe?.end()
-    if (this.#probe === null) {
-      const sinceMs = this.#clock.monotonicMs()
-      for (const log of this.appended) if (!log.isWriting) this.appended.delete(log)
-      const waits: Promise<unknown>[] = Array.from(this.appended, nextWrite)
-      if (this.#checkpoint !== null && sinceMs - this.#checkpoint.sinceMs > checkpointTimeoutMs)
-        waits.push(this.#checkpoint.done)
-      const { promise, resolve: end } = Promise.withResolvers<void>()
-      const done = Promise.race([promise, Promise.all(waits)]).then(() => {
-        this.#probe = null
+    if (this.#reserve?.isExhausted) return this.#endProbe()
+    if (this.#awaited === 0) this.#beginRound()
+    if (this.#awaited === 0) return
+    this.#probe ??= { sinceMs: this.#clock.monotonicMs(), ...Promise.withResolvers<void>() }
+    await this.#probe.promise
+  }
+
+  #beginRound(): void {
+    for (const log of this.appended) if (!log.isWriting) this.appended.delete(log)
+    const waits: Promise<unknown>[] = Array.from(this.appended, nextWrite)
+    if (
+      this.#checkpoint !== null &&
+      this.#clock.monotonicMs() - this.#checkpoint.sinceMs > checkpointTimeoutMs
+    )
+      waits.push(this.#checkpoint.done)
+    this.#awaited = waits.length
+    for (const wait of waits)
+      void wait.then(() => {
+        if (--this.#awaited === 0 || this.stalledMs >= leniencyMs) this.#endProbe()
       })
-      this.#probe = { sinceMs, done, end }
-    }
-    await this.#probe.done
+  }
+
+  #endProbe(): void {
+    this.#probe?.resolve()
+    this.#probe = null
   }
 }
 
 function nextWrite(log: ReadableLog): Promise<void> {
-  const { writtenOffset } = log
+  const { safeOffset } = log
   return new Promise(resolve => {
     const stop = log.onWritten(() => {
-      if (log.isWriting && log.writtenOffset === writtenOffset) return
+      if (log.isWriting && log.safeOffset === safeOffset) return
       stop()
       resolve()
     })

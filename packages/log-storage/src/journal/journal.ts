@@ -13,6 +13,9 @@
  *     older    [ frame 7 ][ frame 8 ][ frame 9 ]      being released
  *     active   [ frame 10 ][ frame 11 ]               frame 12 is being filled in memory
  *
+ * If the active file fills up before the older one is released, the disk is overloaded, and further syncs would make that
+ * worse. So the file grows on, up to four times its size, in step with the release. That slows all writers down evenly.
+ *
  * The journal is only a shortcut. Whenever it declines a write, the log syncs its segment instead.
  *
  * Invariants:
@@ -34,11 +37,15 @@ import { FrameBuilder, journalNames } from './journal-format.ts'
 /** A larger write syncs its own segment, because writing it twice would cost more than that sync. */
 const maxCopyBytes = 128 * 1024
 const maxFrameBytes = 4 * 1024 * 1024
+/** Limits the memory of the copies that wait for their write. Producers have rarely sent this much without a response. */
+const maxPendingBytes = 256 * 1024 * 1024
+/** The factor by which a file may outgrow its usual size while the other one is being released. */
+const maxGrowth = 4
 /** The journal stops growing when it has taken about this fraction of the disk's free space. */
 const maxShareOfFreeSpace = 1 / 8
 
 export interface JournalSettings {
-  /** The size of both files together. */
+  /** The usual size of both files together. */
   maxBytes: number
   random: Random
 }
@@ -50,6 +57,14 @@ interface JournalWorld {
   journalSettings?: JournalSettings | undefined
   reserve?: DiskReserve | undefined
   onSync?: ((durationMs: number) => void) | undefined
+}
+
+/** The log directory, as its journal sees it. */
+interface JournalOwner {
+  /** Durably records whether a journal exists, so that a startup notices if it has been removed. */
+  record(exists: boolean): Promise<void>
+  /** Gets the journal's first disk error, after which no copy becomes durable. */
+  onFailure(error: Error): void
 }
 
 /** A log, as its journal sees it. */
@@ -89,14 +104,19 @@ interface PendingFrame {
 export class Journal {
   readonly #world: JournalWorld
   readonly #path: string
-  readonly #onFailure: (error: Error) => void
+  readonly #owner: JournalOwner
   #halves: { active: Half; older: Half } | null = null
-  #frame: PendingFrame | null = null
+  /** The frames that wait for their write. Only the last one takes further entries. */
+  readonly #frames: PendingFrame[] = []
   readonly #spareBuilders: FrameBuilder[] = []
   #sequence = 0
   #writing: Promise<void> | null = null
   /** The running creation of the files, or release of the older one. */
   #preparing: Promise<void> | null = null
+  /** The share of the older file's logs that the running release has synced; null if none is running. */
+  #releasedShare: number | null = null
+  /** Makes a frame that waits for the release check again whether it must. */
+  #wakeWriter: () => void = () => {}
   /** Whether a creation or a release has failed. It is tried again at the next `rotate`. */
   #isStuck = false
   #isRotationDue = false
@@ -105,11 +125,10 @@ export class Journal {
   #isClosed = false
   #failure: Error | null = null
 
-  /** `onFailure` gets the journal's first disk error, after which no copy becomes durable. */
-  constructor(world: JournalWorld, path: string, onFailure: (error: Error) => void) {
+  constructor(world: JournalWorld, path: string, owner: JournalOwner) {
     this.#world = world
     this.#path = path
-    this.#onFailure = onFailure
+    this.#owner = owner
   }
 
   /** Begins to create the files, unless they exist. A directory in which no log syncs needs none. */
@@ -135,7 +154,7 @@ export class Journal {
   copy(log: JournaledLog, write: SegmentWrite): boolean {
     if (!this.#accepts(write.sizeBytes)) return false
     const { baseOffset, position, buffers, nextOffset } = write
-    const { builder, holders } = this.#nextFrame()
+    const { builder, holders } = this.#nextFrame(write.sizeBytes)
     builder.addCopy(log.name, baseOffset, position, buffers)
     const holder = holders.get(log.name)
     if (holder === undefined) holders.set(log.name, { log, firstBaseOffset: baseOffset, nextOffset })
@@ -145,25 +164,45 @@ export class Journal {
 
   #accepts(sizeBytes: number): boolean {
     this.open()
+    if (!this.#mayGrow) this.#wakeWriter()
     if (this.#halves === null || sizeBytes > maxCopyBytes || !this.#mayGrow) return false
-    const frameBytes = this.#frame?.builder.sizeBytes ?? 0
-    if (!this.#isFull(this.#halves.active)) return frameBytes + sizeBytes <= this.#maxFrameBytes
-    this.#maintain()
-    return false
+    if (this.#isFull(this.#halves.active)) this.#maintain()
+    // The release of the older file has failed, so nothing would make room.
+    if (this.#isStuck && this.#isFull(this.#halves.active)) return false
+    const pendingBytes = this.#frames.reduce((sum, { builder }) => sum + builder.sizeBytes, 0)
+    return pendingBytes + sizeBytes <= this.#maxPendingBytes
   }
 
   /**
    * A frame takes its space only when it is written. By then, copies of new replicas may have come within half a
    * reserve of a full disk.
    */
-  get #maxFrameBytes(): number {
-    return Math.min(maxFrameBytes, (this.#world.reserve?.reserveBytes || Number.POSITIVE_INFINITY) / 4)
+  get #maxPendingBytes(): number {
+    return Math.min(maxPendingBytes, (this.#world.reserve?.reserveBytes || Number.POSITIVE_INFINITY) / 4)
+  }
+
+  /** The size of one file, if it may be `growth` times as large as usual. */
+  #fileBytes(growth: number): number {
+    const { journalSettings, reserve } = this.#world
+    const spaceBytes = (reserve?.freeBytes ?? Number.POSITIVE_INFINITY) * maxShareOfFreeSpace
+    return Math.min(journalSettings!.maxBytes * growth, spaceBytes) / 2
   }
 
   #isFull({ file }: Half): boolean {
-    const { journalSettings, reserve } = this.#world
-    const spaceBytes = (reserve?.freeBytes ?? Number.POSITIVE_INFINITY) * maxShareOfFreeSpace
-    return file.sizeBytes >= Math.min(journalSettings!.maxBytes, spaceBytes) / 2
+    return file.sizeBytes >= this.#fileBytes(1)
+  }
+
+  /**
+   * Whether the next frame must wait until more of the older file is released. On a full disk, the release may itself be
+   * waiting for a deletion, so neither a resting journal nor a void waits.
+   */
+  get #isAheadOfRelease(): boolean {
+    if (this.#releasedShare === null || !this.#mayGrow) return false
+    if (this.#frames.some(({ waiters }) => waiters.length > 0)) return false
+    const [usualBytes, largestBytes] = [this.#fileBytes(1), this.#fileBytes(maxGrowth)]
+    return (
+      this.#halves!.active.file.sizeBytes >= usualBytes + (largestBytes - usualBytes) * this.#releasedShare
+    )
   }
 
   /**
@@ -174,37 +213,44 @@ export class Journal {
     const hasCopies = (holders: Holders) => (holders.get(name)?.firstBaseOffset ?? endOffset) < endOffset
     if (!this.#allHolders().some(hasCopies)) return
     if (this.#failure !== null) throw this.#failure
-    const { builder, waiters } = this.#nextFrame()
+    const { builder, waiters } = this.#nextFrame(0)
     builder.addVoid(name, endOffset)
     const written = Promise.withResolvers<void>()
     waiters.push(written)
+    this.#wakeWriter()
     await written.promise
     if (endOffset === Number.MAX_SAFE_INTEGER) for (const holders of this.#allHolders()) holders.delete(name)
   }
 
   #allHolders(): Holders[] {
     const { older, active } = this.#halves ?? {}
-    return [older, active, this.#frame].flatMap(part => part?.holders ?? [])
+    return [older, active, ...this.#frames].flatMap(part => part?.holders ?? [])
   }
 
-  #nextFrame(): PendingFrame {
-    this.#frame ??= {
-      builder: this.#spareBuilders.pop() ?? new FrameBuilder(),
-      holders: new Map(),
-      waiters: [],
-    }
+  #nextFrame(sizeBytes: number): PendingFrame {
+    const last = this.#frames.at(-1)
+    // A frame is written in one piece, so a large one would overshoot the size of a small journal.
+    const maxBytes = Math.min(maxFrameBytes, this.#fileBytes(1))
+    if (last === undefined || last.builder.sizeBytes + sizeBytes > maxBytes)
+      this.#frames.push({
+        builder: this.#spareBuilders.pop() ?? new FrameBuilder(),
+        holders: new Map(),
+        waiters: [],
+      })
     this.#writing ??= new Promise(resolve => {
       // Wait for the other logs' writes of this turn.
       this.#world.clock.soon(() => void this.#writeFrames().then(resolve))
     })
-    return this.#frame
+    return this.#frames.at(-1)!
   }
 
   // ---- writing frames -------------------------------------------------------------------------------------
 
   async #writeFrames(): Promise<void> {
-    for (let frame = this.#frame; frame !== null; frame = this.#frame) {
-      this.#frame = null
+    while (this.#frames.length > 0) {
+      while (this.#isAheadOfRelease) await new Promise<void>(resolve => (this.#wakeWriter = resolve))
+      this.#swapIfDue()
+      const frame = this.#frames.shift()!
       try {
         await this.#write(frame)
         for (const { resolve } of frame.waiters) resolve()
@@ -226,14 +272,14 @@ export class Journal {
     await active.file.append(builder, this.#sequence++)
     onSync?.(clock.monotonicMs() - startMs)
     builder.clear()
-    this.#spareBuilders.push(builder)
+    if (this.#spareBuilders.length < 2) this.#spareBuilders.push(builder)
     for (const { log, nextOffset } of holders.values()) log.copied(nextOffset)
   }
 
   #fail(error: Error): void {
     if (this.#failure !== null) return
     this.#failure = error
-    this.#onFailure(error)
+    this.#owner.onFailure(error)
   }
 
   // ---- releasing files ------------------------------------------------------------------------------------
@@ -284,6 +330,7 @@ export class Journal {
       .catch(onError)
       .then(() => {
         this.#preparing = null
+        this.#noteRelease(null)
         this.#maintain()
       })
   }
@@ -297,6 +344,7 @@ export class Journal {
         halves.push({ file, holders: new Map() })
       }
       await disk.syncDirectory(this.#path)
+      await this.#owner.record(true)
     } catch (error) {
       for (const { file } of halves) await file.close()
       throw error
@@ -306,10 +354,22 @@ export class Journal {
 
   async #release({ erases }: { erases: boolean }): Promise<void> {
     const { file, holders } = this.#halves!.older
-    await eachInParallel(holders.values(), ({ log }) => log.syncCopied())
+    const count = holders.size
+    let synced = 0
+    this.#noteRelease(0)
+    await eachInParallel(holders.values(), async ({ log }) => {
+      await log.syncCopied()
+      // After a failure, the other syncs still run, but the release has ended.
+      if (this.#releasedShare !== null) this.#noteRelease(++synced / count)
+    })
     await file.reset()
     holders.clear()
     if (erases) await file.erase()
+  }
+
+  #noteRelease(share: number | null): void {
+    this.#releasedShare = share
+    this.#wakeWriter()
   }
 
   /**
@@ -323,7 +383,8 @@ export class Journal {
     const halves = this.#halves === null ? [] : [this.#halves.older, this.#halves.active]
     this.#halves = null
     for (const { file } of halves) await file.close()
-    if (isNeeded || this.#failure !== null) return
+    if (isNeeded || this.#failure !== null || halves.length === 0) return
+    await this.#owner.record(false)
     for (const { file } of halves) {
       await this.#world.disk.remove(file.path)
       await this.#world.disk.syncDirectory(this.#path)

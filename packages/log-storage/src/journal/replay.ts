@@ -8,6 +8,7 @@
  * | the segment ends before the copy begins           | an earlier write that was never synced | skipped: nobody was told of it |
  * | the last frame is torn                            | power loss during its write            | skipped: nobody was told of it |
  * | another frame is missing                          | a disk that lost synced data           | reported as a loss of records |
+ * | a file of a recorded journal is missing           | somebody who has removed it            | reported as a loss of records |
  * | the checkpoints lack this version's mark, or the  | a broker without a journal has used    | skipped                       |
  * | segment has other batches                         | the directory since                    |                               |
  *
@@ -28,6 +29,8 @@ import { planReplay } from './replay-plan.ts'
 const checksumPosition = 17
 
 interface ReplayOptions {
+  /** Durably removes the record that a journal exists; null if there is no such record. */
+  removeRecord: (() => Promise<void>) | null
   /** Whether a broker that knows no journal has used the directory since the journal was written. */
   isStale(): Promise<boolean>
   /** Durably records that the directory may lack acknowledged records. */
@@ -42,12 +45,16 @@ export async function replayJournal(
 ): Promise<void> {
   const { disk, log } = world
   const files = await readFiles(disk, path)
-  if (files.length === 0) return
+  if (files.length === 0 && options.removeRecord === null) return
   const isStale = await options.isStale()
   if (isStale) log.warn(`The journal of ${path} is discarded, because another broker has used the directory`)
   const { copies, isDamaged } = planReplay(isStale ? [] : files.map(({ frames }) => frames))
-  let isComplete = !isDamaged
-  if (isDamaged) log.error(`The journal of ${path} is damaged, so its logs may lack acknowledged records`)
+  const isMissing = !isStale && options.removeRecord !== null && files.length < journalNames.length
+  let isComplete = !isDamaged && !isMissing
+  if (!isComplete)
+    log.error(
+      `The journal of ${path} is ${isMissing ? 'missing' : 'damaged'}, so its logs may lack acknowledged records`,
+    )
   await eachInParallel(copies, async ([name, ofLog]) => {
     try {
       await replayLog(world, join(path, name), ofLog)
@@ -58,6 +65,7 @@ export async function replayJournal(
     }
   })
   if (!isComplete) await options.onLostRecords()
+  await options.removeRecord?.()
   // The newer file may void copies in the older one, so it must not go first.
   for (const file of files) {
     await disk.remove(file.path)

@@ -18,9 +18,6 @@ import { type Servers, ThreeMachines } from '../../site/three-machines.ts'
 const skip = becomeOperator() || without('apache-3.9', 'python')
 const { FAULTS = '', RUNS = 1, SERVERS } = process.env
 
-/** A leader's lease ends within this time after a fault. Only earlier records with acks=1 may be lost. */
-const leaseMs = 1_500
-
 const cases = faults
   .flatMap(({ title, seconds, begin }) =>
     seconds.map(count => ({ title: `${title}, ${count} s`, durationMs: count * 1000, begin })),
@@ -107,10 +104,7 @@ async function measure(
 /** Pauses and disconnections depend on the machine's load, so only the simulations assert them. */
 function assertNoWorse(ours: Result): void {
   assert.deepEqual(lostWith('all', ours), [])
-  assert.deepEqual(
-    lostWith('1', ours).filter(({ beganMs }) => beganMs > ours.fromMs + leaseMs),
-    [],
-  )
+  assert.deepEqual(lostWith('1', ours), [])
   assert.deepEqual(ours.stuck, [])
   if (ours.title.startsWith('a disk is full')) assert.equal(ours.committing, 3)
   const apache = results.filter(({ title, servers }) => title === ours.title && servers === 'apache')

@@ -35,12 +35,11 @@
  * - A suspicion names a broker epoch, so it never applies to a later registration of the same broker.
  * - A single observer cannot fence another broker, and an observer that was paused counts no missed
  *   heartbeat.
- * - A wrong verdict costs availability, but no `acks=all` record: new leaders are elected by the ordinary
- *   rules.
+ * - A wrong verdict costs availability, but no acknowledged record: new leaders are elected by the ordinary
+ *   rules, and `acks=1` waits for the in-sync replicas (`replication/acknowledgements.ts`).
  *
  * This file does no I/O. `peer-watch.ts` acts for an observer, `refutation.ts` for a suspect, and
- * `isolation-watch.ts` for a suspect that cannot reach ZooKeeper. `leader-lease.ts` protects records with
- * `acks=1` from a leader that does not know yet that it was fenced.
+ * `isolation-watch.ts` for a suspect that cannot reach ZooKeeper.
  */
 import { backoff } from '@vivarium/platform'
 import type { Suspicion } from '../../metadata/suspicion-znode.ts'

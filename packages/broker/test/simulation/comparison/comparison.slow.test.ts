@@ -10,8 +10,6 @@ import { type OrdinaryFault, ordinaryFaults } from './ordinary-faults.ts'
 
 const { SEEDS = 1, FROM = 1 } = process.env
 
-/** A leader's lease ends within this time after a fault. Only earlier records with acks=1 may be lost. */
-const leaseMs = 1_500
 /** A client that was sent away backs off, and so can return this much later than one that has waited. */
 const backoffMs = 2_000
 
@@ -19,14 +17,13 @@ function assertNoWorse(fast: Experience, plain: Experience, { silences }: Ordina
   const assertAtMost = (what: string, ours: number, limit: number) =>
     assert.ok(ours <= limit, `${what}: ${ours} is more than ${limit}`)
   const isBrokerSilent = silences.includes('broker')
-  const needlessLosses = fast.lost.filter(({ atMs }) => !isBrokerSilent || atMs > leaseMs)
 
   assertAtMost(
     'lost records with acks=all',
     [...fast.lost, ...plain.lost].filter(({ acks }) => acks === 'all').length,
     0,
   )
-  assertAtMost('lost records with acks=1', needlessLosses.length, plain.lost.length)
+  assertAtMost('lost records with acks=1', fast.lost.length, plain.lost.length)
   assertAtMost('failed writes', fast.failedWrites, plain.failedWrites)
   assertAtMost('the longest write', fast.longestWriteMs, plain.longestWriteMs + backoffMs)
   assertAtMost('expired sessions', fast.expiredSessions, plain.expiredSessions)

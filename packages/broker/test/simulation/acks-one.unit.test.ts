@@ -1,3 +1,4 @@
+// Fast failover replaces a leader that still runs, so `acks=1` waits for the in-sync replicas while it is in force.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch, errorCode, produce } from '@vivarium/kafka-protocol'
@@ -11,12 +12,14 @@ async function writeWithAcks1(client: Administrator, name: string): Promise<numb
   const records = buildBatch({ records: [{ key: null, value: Buffer.from('x'), timestampMs: 1 }] })
   const topicData = [{ name, partitionData: [{ index: 0, records }] }]
   const answer = await client.ask(1, produce, 9, { acks: 1, timeoutMs: 5_000, topicData }, 30_000)
-  return answer!.responses[0]!.partitionResponses[0]!.errorCode
+  // An isolated broker closes the connection.
+  return answer?.responses[0]?.partitionResponses[0]?.errorCode ?? errorCode.NETWORK_EXCEPTION
 }
 
 /** Broker 1 leads a partition with three replicas, and a partition of which it has the only replica. */
-async function scene() {
+async function scene(chosen = {}) {
   const settings = {
+    ...chosen,
     'zookeeper.session.timeout.ms': 18_000,
     'replica.lag.time.max.ms': 30_000,
     'auto.leader.rebalance.enable': 'false',
@@ -67,20 +70,22 @@ test('writes with acks=1 go on without ZooKeeper, also after all brokers were pa
   await assertWritable()
 })
 
-test('after a harmless pause, writes with acks=1 again need neither ZooKeeper nor every follower', async () => {
-  const { world, machines, assertWritable, zookeeper } = await scene()
-  for (const machine of machines) machine.freeze()
-  await world.pass(3_000)
-  for (const machine of machines) machine.thaw()
-  await world.pass(2_000)
-  zookeeper.kill()
-  machines[2]!.freeze()
-  await world.pass(3_000)
-  await assertWritable()
+test('a leader that only clients reach acknowledges no record', async () => {
+  const { world, cluster, send, zookeeper } = await scene()
+  const [leader, ...followers] = cluster.brokers.map(({ host }) => host)
+  world.partition([leader!], [...followers, zookeeper.host], false)
+  assert.notEqual(await during(world, 'it answers', send()), errorCode.NONE)
 })
 
-test('writes with acks=1 go on while both followers are frozen', async () => {
-  const { world, machines, assertWritable } = await scene()
+test('a frozen follower holds up writes with acks=1 only until it is fenced, although the minimum is three', async () => {
+  const { world, machines, send, assertWritable } = await scene({ 'min.insync.replicas': 3 })
+  machines[2]!.freeze()
+  assert.equal(await during(world, 'it answers', send()), errorCode.NONE)
+  for (let count = 0; count < 3; count++) await assertWritable()
+})
+
+test('without heartbeats, writes with acks=1 go on while both followers are frozen', async () => {
+  const { world, machines, assertWritable } = await scene({ 'vivarium.fast.failover.timeout.ms': 0 })
   for (const machine of machines.slice(1)) machine.freeze()
   for (let count = 0; count < 10; count++) {
     await world.pass(500)
@@ -130,7 +135,7 @@ for (const brokers of [4, 5, 7])
     assert.notEqual(await during(world, 'it answers', send()), errorCode.NONE)
   })
 
-test('a leader that was replaced during a pause gets no lease from an outdated ZooKeeper server', async () => {
+test('a leader that was replaced during a pause acknowledges no record, although its ZooKeeper server is outdated', async () => {
   const { world, hosts, send, untilReplaced } = await sceneWithOutdatedServer(3)
   const machine = world.machine(hosts[0]!)
   machine.freeze()
