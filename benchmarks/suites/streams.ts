@@ -23,6 +23,8 @@ const recordCount = 5_000_000
 const keyCount = 100_000
 const recordsPerMs = 20
 const stateRowBytes = 1_000
+/** The brokers of the benchmarks delete old records by default. */
+const keptWhole = { 'retention.bytes': '-1', 'retention.ms': '-1' }
 
 const rates = {
   map: 'map and filter',
@@ -140,7 +142,7 @@ async function fillWithLogs(cluster: Cluster): Promise<void> {
   const dayMs = 86_400_000
   const linesPerHost = Math.ceil(recordCount / 3)
   const startMs = Date.now() - dayMs
-  await new Admin(cluster).createTopics([{ name: topic, partitions }])
+  await new Admin(cluster).createTopics([{ name: topic, partitions, configs: keptWhole }])
   await using producer = new Producer(cluster)
   for (let i = 0; i < recordCount; i++) {
     const timeMs = startMs + Math.floor(((i % linesPerHost) * dayMs) / linesPerHost)
@@ -187,8 +189,7 @@ async function fill(
   count: number,
   recordOf: (i: number) => [partition: number, key: string, value: Buffer],
 ): Promise<void> {
-  const configs = { 'retention.bytes': '-1', 'retention.ms': '-1' }
-  await new Admin(cluster).createTopics([{ name: topic, partitions, configs }])
+  await new Admin(cluster).createTopics([{ name: topic, partitions, configs: keptWhole }])
   await using producer = new Producer(cluster)
   // Changelogs carry the epoch of their task.
   const headers = topic.endsWith('-changelog') ? [['e', Buffer.from([0, 0, 0, 0, 1])] as const] : []
