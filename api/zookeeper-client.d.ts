@@ -172,7 +172,9 @@ export type SettingsOf<D extends Defaults> = {
 };
 export declare class SharedConfig<D extends Defaults> implements AsyncDisposable {
     private constructor();
-    static open<const D extends Defaults>(zk: ZooKeeper, path: string, defaults: D): Promise<SharedConfig<D>>;
+    static open<const D extends Defaults>(zk: ZooKeeper, path: string, defaults: D, options?: {
+        ignoresInvalid?: boolean;
+    }): Promise<SharedConfig<D>>;
     get values(): SettingsOf<D>;
     onChange(listener: (values: SettingsOf<D>) => void): () => void;
     set(changes: Partial<SettingsOf<D>>): Promise<void>;

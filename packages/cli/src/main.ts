@@ -42,11 +42,11 @@ bypassProxy()
 process.exitCode = await main(process.argv.slice(2))
 
 /**
- * Returns the words that select a help page. Only `zk history` and `zk restore` have a page for a subcommand.
+ * Returns the words that select a help page. Only some subcommands of `zk` have a page of their own.
  * All other arguments are dropped, so that asking for help never runs a command.
  */
 function helpTopic([name, action]: string[]): string[] {
-  return name === 'zk' && (action === 'history' || action === 'restore') ? [name, action] : [name!]
+  return name === 'zk' && ['history', 'restore', 'settings'].includes(action!) ? [name, action!] : [name!]
 }
 
 async function main(typed: string[]): Promise<number> {

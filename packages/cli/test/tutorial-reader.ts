@@ -57,7 +57,7 @@ export class TutorialReader {
     const redirected = command
       // npm would run the setup first, which must not change files while other tests run.
       .replace('npm run example --', 'exec "$NODE" examples/run.ts')
-      .replace('vivarium zk', '$& -server "$ZOOKEEPER"')
+      .replace(/vivarium zk(?! settings)/, '$& -server "$ZOOKEEPER"')
       .replace(/vivarium (kill|alerts) .*/, '$& --data "$DATA"')
       .replace('127.0.0.1:9092', '"$KAFKA"')
       .replace(' data/', ' "$DATA"/')

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { SharedConfig, setting } from '../src/recipes/index.ts'
+import { SharedConfig, setting, TreeCache } from '../src/recipes/index.ts'
 import type { Schema } from '../src/recipes/settings.ts'
 import { SimulatedClients } from './simulated-clients.ts'
 
@@ -86,6 +86,50 @@ test('an invalid value is reported, and all settings written in the same transac
     assert.deepEqual(config.values, { host: 'c', port: 3, isOpen: true })
   }))
 
+test('a program that starts refuses an invalid value, unless it asks for the default', () =>
+  SimulatedClients.run(async clients => {
+    const zk = await clients.connect()
+    await zk.createRecursive('/config/isOpen', 'False')
+    await assert.rejects(SharedConfig.open(zk, '/config', { isOpen: true }), {
+      message:
+        '/config/isOpen is neither true nor false. Fix: correct the value with vivarium zk settings /config',
+    })
+    assert.deepEqual(clients.warnings, [])
+    const config = await SharedConfig.open(zk, '/config', { isOpen: true, size: 1 }, { ignoresInvalid: true })
+    assert.deepEqual(config.values, { isOpen: true, size: 1 })
+    assert.match(clients.warnings.join(), /isOpen is neither true nor false/)
+    await assert.rejects(config.set({ size: Number.NaN }), /size is not a number/)
+  }))
+
+test('programs describe their settings together, beside the configuration, and without their secrets', () =>
+  SimulatedClients.run(async clients => {
+    const [a, b] = [await clients.connect(), await clients.connect()]
+    await Promise.all([
+      SharedConfig.open(a, '/app/config', { password: 'hunter2', size: 5 }),
+      SharedConfig.open(b, '/app/config', { hosts: ['secret'], ports: setting(ports, [80]) }),
+    ])
+    const { data, stat } = await a.getData('/app/config.setting-types')
+    assert.deepEqual(JSON.parse(String(data)), {
+      password: { type: 'string' },
+      size: { type: 'number', default: 5 },
+      hosts: { type: 'list' },
+      ports: { type: 'json', hasSchema: true },
+    })
+    await SharedConfig.open(a, '/app/config', { size: 5 })
+    assert.equal((await a.exists('/app/config.setting-types'))?.mzxid, stat.mzxid, 'a restart writes nothing')
+    assert.equal((await TreeCache.open(a, '/app')).childrenOf('/app').size, 0)
+    assert.deepEqual(clients.warnings, [])
+  }))
+
+test('a program that may not describe its settings starts with a warning', () =>
+  SimulatedClients.run(async clients => {
+    const zk = await clients.connect()
+    await zk.create('/app', null, { acl: [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }] })
+    const config = await SharedConfig.open(zk, '/app/config', { size: 5 })
+    assert.equal(config.values.size, 5)
+    assert.match(clients.warnings.join(), /cannot check new values: .*NOAUTH/)
+  }))
+
 test('lists and objects are stored as JSON, and a schema refuses invalid values', () =>
   SimulatedClients.run(async clients => {
     const zk = await clients.connect()
@@ -132,5 +176,9 @@ test('a write whose reply is lost is not retried in a way that overwrites a late
     clients.loseReplyToNextMulti(zk)
     await config.update(({ size }) => ({ size: size + 1 }))
     assert.equal(config.values.size, 11)
-    assert.deepEqual((await zk.getChildren('/')).children.sort(), ['config', 'zookeeper'])
+    assert.deepEqual((await zk.getChildren('/')).children.sort(), [
+      'config',
+      'config.setting-types',
+      'zookeeper',
+    ])
   }))

@@ -76,6 +76,10 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     replay: entry('Send dead letters back to their topics.', () => import('./replay.ts')),
     'zk-history': entry('Show the changes of a znode.', () => import('./zk-history/zk-history.ts')),
     'zk-restore': entry('Write znodes back as they were.', () => import('./zk-history/zk-restore.ts')),
+    'zk-settings': entry(
+      'Show or change the settings that programs share in ZooKeeper.',
+      () => import('./zk-settings/zk-settings.ts'),
+    ),
     bench: entry('Measure a cluster in ten seconds.', () => import('./bench.ts')),
     streams: entry(
       'Show stream applications: instances, tasks, lag, restore progress.',

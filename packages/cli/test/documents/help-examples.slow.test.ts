@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
+import { SharedConfig } from '@vivarium/zookeeper-client/recipes'
 import { freeBasePort, freePort } from '../../../test-support/src/free-ports.ts'
 import { until } from '../../../test-support/src/until.ts'
 import { commands } from '../../src/commands/index.ts'
@@ -143,6 +144,7 @@ async function fillCluster(): Promise<void> {
   await new Admin(kafka).alterConsumerGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1 }])
   await using zk = await ZooKeeper.connect(cluster.zookeeperConnect)
   await zk.createRecursive('/app/config', 'blue')
+  await using _ = await SharedConfig.open(zk, '/config/database', { host: 'db1', port: 5432 })
 }
 
 async function writeFiles(): Promise<void> {
@@ -245,7 +247,7 @@ async function localized(example: string): Promise<string> {
       /^vivarium zk (?=history|restore)(?!.*--(backup|data-dir))(.*)/,
       `$& --data-dir ${at('var/lib/zookeeper')}`,
     ],
-    [/^vivarium zk (?!history|restore)|\| zkCli.sh/, `$& -server ${cluster.zookeeperConnect} `],
+    [/^vivarium zk (?!history|restore|settings)|\| zkCli.sh/, `$& -server ${cluster.zookeeperConnect} `],
     // The servers of other tests get this signal, too, and ignore it.
     [/^(SIGNAL=KILL )?(?=(vivarium )?\S+-server-stop)/, 'SIGNAL=WINCH '],
     // The cluster has these topics already.

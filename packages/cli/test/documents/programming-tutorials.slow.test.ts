@@ -29,8 +29,12 @@ test('in the coordination tutorial, settings change atomically, and the election
   const client = reader.start()
   await reader.sees(client)
 
-  await reader.run()
+  await reader.sees(await reader.run())
+  await reader.sees(await reader.run())
   await reader.sees(bob)
+  const typo = reader.start()
+  await reader.sees(typo)
+  assert.equal(await typo.exitCode, 1)
   assert.deepEqual(bob.output.match(/db\d:\d+/g), ['db1:5432', 'db2:6432'])
   assert.doesNotMatch(bob.output, /is the leader/)
 

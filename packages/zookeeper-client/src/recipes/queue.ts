@@ -5,7 +5,8 @@ import { checkPath } from '../arguments.ts'
 import { ignore, isCode, persist } from '../persist.ts'
 import { childPath } from '../subtrees.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { commitOnce, isReceipt, UnknownOutcomeError } from './receipts.ts'
+import { isBookkeeping } from './bookkeeping.ts'
+import { commitOnce, UnknownOutcomeError } from './receipts.ts'
 import { ensure } from './znodes.ts'
 
 const itemPrefix = 'qn-'
@@ -58,7 +59,7 @@ export async function* takeFromQueue(
   for await (const names of zk.followChildren(path, signal && { signal }))
     for (const name of (names ?? []).sort()) {
       if (hasEnded()) return
-      if (isReceipt(name)) continue
+      if (isBookkeeping(name)) continue
       if (!name.startsWith(itemPrefix)) {
         zk.runtime.log.warnOnce(
           `the queue ${path} skips ${name}, because the names of items begin with ${itemPrefix}`,

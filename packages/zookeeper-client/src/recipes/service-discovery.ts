@@ -3,8 +3,8 @@ import { checkName, checkNumber, checkPath, describe } from '../arguments.ts'
 import { warnOfUnknownOptions } from '../option-names.ts'
 import { childPath } from '../subtrees.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
+import { isBookkeeping } from './bookkeeping.ts'
 import { Presence } from './presence.ts'
-import { isReceipt } from './receipts.ts'
 import { enabledInstances, encodeInstance, type ServiceInstance } from './service-entries.ts'
 import { ServiceProvider } from './service-provider.ts'
 import { followChildTexts } from './watched-children.ts'
@@ -124,7 +124,7 @@ export class ServiceDirectory<Payload = unknown> {
    * The names of all services. A service without running instances disappears from the list after a while.
    */
   async names(): Promise<string[]> {
-    return (await namesBelow(this.#zk, this.#path)).filter(name => !isReceipt(name))
+    return (await namesBelow(this.#zk, this.#path)).filter(name => !isBookkeeping(name))
   }
 
   #pathOf(name: string): string {

@@ -70,6 +70,19 @@ export type SettingsOf<D extends Defaults> = {
   readonly [K in keyof D]: D[K] extends ValidatedSetting<infer T> ? T : Widened<D[K]>
 }
 
+/** `json` is any JSON value that a schema accepts. */
+export const settingTypes = ['string', 'number', 'boolean', 'list', 'object', 'json'] as const
+
+type SettingType = (typeof settingTypes)[number]
+
+/** The facts that a program tells operators about a setting. */
+export interface Description {
+  type: SettingType
+  /** Other defaults are left out, because they may be secrets. */
+  default?: number | boolean
+  hasSchema?: true
+}
+
 export type Decoded = { value: unknown; problem?: undefined } | { value?: undefined; problem: string }
 
 /**
@@ -79,11 +92,13 @@ export type Decoded = { value: unknown; problem?: undefined } | { value?: undefi
 export class SettingCodec {
   readonly byDefault: unknown
   readonly #schema: Schema<unknown> | null
+  readonly #type: SettingType
 
   constructor(name: string, declared: unknown) {
     const isValidated = declared instanceof ValidatedSetting
     this.byDefault = isValidated ? declared.byDefault : declared
     this.#schema = isValidated ? declared.schema : null
+    this.#type = typeOf(this.byDefault, isValidated)
     if (isJsonObject(declared) && '~standard' in declared)
       throw new TypeError(`the default of ${name} is a schema; write setting(schema, default)`)
     if (this.#schema === null || this.byDefault === undefined) return
@@ -91,18 +106,23 @@ export class SettingCodec {
     if (problem !== undefined) throw new TypeError(`the default of ${name} ${problem}`)
   }
 
-  /** Whether the setting is a string, a number or a boolean without a schema. */
-  get isSimple(): boolean {
-    return this.#schema === null && !isJsonObject(this.byDefault) && !Array.isArray(this.byDefault)
+  get description(): Description {
+    const { byDefault } = this
+    const isPublic = typeof byDefault === 'boolean' || Number.isFinite(byDefault)
+    return {
+      type: this.#type,
+      ...(isPublic && { default: byDefault as number | boolean }),
+      ...(this.#schema !== null && { hasSchema: true }),
+    }
   }
 
   encode(value: unknown): string {
-    const isText = typeof this.byDefault === 'string' || typeof this.byDefault === 'number'
-    return (isText || this.isSimple) && typeof value !== 'object' ? String(value) : JSON.stringify(value)
+    const isText = this.#type === 'string' || this.#type === 'number' || this.#type === 'boolean'
+    return isText && typeof value !== 'object' ? String(value) : JSON.stringify(value)
   }
 
   decode(text: string): Decoded {
-    const parsed = this.#parse(text)
+    const parsed = parseSetting(this.#type, text)
     if (parsed.problem !== undefined || this.#schema === null) return parsed
     try {
       return this.#validate(this.#schema, parsed.value)
@@ -120,26 +140,34 @@ export class SettingCodec {
     const issues = result.issues.map(({ message, path }) => `${message}${locationOf(path)}`)
     return { problem: `does not match its schema: ${issues.join('; ')}` }
   }
+}
 
-  #parse(text: string): Decoded {
-    switch (typeof this.byDefault) {
-      case 'string':
-        return { value: text }
-      case 'number':
-        return text.trim() === '' || Number.isNaN(Number(text))
-          ? { problem: 'is not a number' }
-          : { value: Number(text) }
-      case 'boolean':
-        return text === 'true' || text === 'false'
-          ? { value: text === 'true' }
-          : { problem: 'is neither true nor false' }
-    }
-    const value: unknown = tryParseJson(text)
-    if (value === undefined) return { problem: 'is not valid JSON' }
-    if (this.#schema !== null) return { value }
-    if (Array.isArray(this.byDefault)) return Array.isArray(value) ? { value } : { problem: 'is not a list' }
-    return isJsonObject(value) ? { value } : { problem: 'is not an object' }
+function typeOf(byDefault: unknown, hasSchema: boolean): SettingType {
+  const type = typeof byDefault
+  if (type === 'string' || type === 'number' || type === 'boolean') return type
+  if (hasSchema) return 'json'
+  return Array.isArray(byDefault) ? 'list' : 'object'
+}
+
+/** Reads the text of a znode as a value of a type. */
+export function parseSetting(type: SettingType, text: string): Decoded {
+  switch (type) {
+    case 'string':
+      return { value: text }
+    case 'number':
+      return text.trim() === '' || Number.isNaN(Number(text))
+        ? { problem: 'is not a number' }
+        : { value: Number(text) }
+    case 'boolean':
+      return text === 'true' || text === 'false'
+        ? { value: text === 'true' }
+        : { problem: 'is neither true nor false' }
   }
+  const value: unknown = tryParseJson(text)
+  if (value === undefined) return { problem: 'is not valid JSON' }
+  if (type === 'json') return { value }
+  if (type === 'list') return Array.isArray(value) ? { value } : { problem: 'is not a list' }
+  return isJsonObject(value) ? { value } : { problem: 'is not an object' }
 }
 
 function locationOf(path: unknown): string {

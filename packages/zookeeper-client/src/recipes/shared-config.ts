@@ -1,18 +1,20 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isJsonObject } from '@vivarium/platform/internal/base'
-import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { checkListener, checkPath, describe } from '../arguments.ts'
 import { guarded } from '../client-log.ts'
-import { MultiError, type Operation } from '../multi.ts'
-import { isCode, persist } from '../persist.ts'
+import type { Operation } from '../multi.ts'
+import { warnOfUnknownOptions } from '../option-names.ts'
+import { persist } from '../persist.ts'
 import { childPath } from '../subtrees.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { BackgroundReader } from './background-reader.ts'
-import { commitOnce, UnknownOutcomeError } from './receipts.ts'
+import { UnknownOutcomeError } from './receipts.ts'
+import { describeSettings } from './setting-descriptions.ts'
 import { type Decoded, type Defaults, SettingCodec, type SettingsOf } from './settings.ts'
+import { commitIfUnchanged, commitSettings } from './settings-transaction.ts'
 import { type Snapshot, SnapshotReader } from './snapshot-reader.ts'
 import { Turns } from './turns.ts'
-import { catchUp, ensureParent } from './znodes.ts'
+import { catchUp } from './znodes.ts'
 
 /** The encoded values to write, keyed by the path of each setting's znode. */
 type Texts = ReadonlyMap<string, string>
@@ -20,8 +22,8 @@ type Texts = ReadonlyMap<string, string>
 /**
  * Settings that many applications share, and that can be changed at runtime.
  *
- * Each setting is stored as text in its own znode. Once that znode exists, operators can also change the
- * setting with `zkCli.sh set /config/billing/batchSize 20`. Java applications can read the settings with
+ * Each setting is stored as text in its own znode. Operators see and change the settings with
+ * `vivarium zk settings /config/billing batchSize=20`. Java applications can read the settings with
  * Curator's `SharedValue` or `CuratorCache`.
  *
  * @example
@@ -38,6 +40,8 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   /** Cache of each setting's decoded value. A setting is decoded again only when its znode has changed. */
   readonly #decoded = new Map<string, Decoded & { mzxid: bigint }>()
   #snapshot: Snapshot = new Map()
+  /** Until `open` returns, it deals with invalid values itself. */
+  #isOpen = false
   #values: Readonly<Record<string, unknown>>
   /** Writes are applied in the order of their calls. */
   readonly #writes = new Turns()
@@ -59,18 +63,50 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
    * Reads the settings and keeps them up to date. `defaults` determines the type of each setting, and the
    * value to use while the setting has no znode. Use `setting()` to validate values with a schema.
    *
+   * @throws {TypeError} If a stored value is invalid. With `ignoresInvalid`, that setting and those that were
+   *   written with it begin with their defaults instead.
    * @example await using config = await SharedConfig.open(zk, '/config/billing', { batchSize: 10 })
    */
   static async open<const D extends Defaults>(
     zk: ZooKeeper,
     path: string,
     defaults: D,
+    options: { ignoresInvalid?: boolean } = {},
   ): Promise<SharedConfig<D>> {
     checkPath(path)
     checkSettings(defaults, 'SharedConfig.open')
+    warnOfUnknownOptions(zk.runtime.log, 'SharedConfig.open', options, { ignoresInvalid: true })
     const config = new SharedConfig(zk, path, defaults)
     await config.#reader.current()
+    // The operator needs the descriptions most if the program is about to refuse a value.
+    const descriptions = [...config.#codecs].map(([name, codec]) => [name, codec.description] as const)
+    await describeSettings(zk, path, new Map(descriptions))
+    const problems = config.#problems()
+    if (problems.length > 0 && !options.ignoresInvalid) {
+      await config.close()
+      throw new TypeError(`${problems.join('; ')}. ${config.#fix}`)
+    }
+    config.#isOpen = true
+    for (const problem of problems) config.#report(problem)
     return config
+  }
+
+  /** The messages leave out the values, which may be secrets. */
+  #problems(): string[] {
+    return [...this.#codecs].flatMap(([name, codec]) => {
+      const problem = this.#decode(name, codec)?.problem
+      return problem === undefined ? [] : [`${childPath(this.#path, name)} ${problem}`]
+    })
+  }
+
+  #report(problem: string): void {
+    this.#zk.runtime.log.warn(
+      `${problem}; all settings from the same write keep their previous values, or their defaults. ${this.#fix}`,
+    )
+  }
+
+  get #fix(): string {
+    return `Fix: correct the value with vivarium zk settings ${this.#path}`
   }
 
   /**
@@ -111,11 +147,7 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
     if (known?.mzxid === znode.stat.mzxid) return known
     const decoded = { ...codec.decode(znode.data?.toString() ?? ''), mzxid: znode.stat.mzxid }
     this.#decoded.set(name, decoded)
-    // The message leaves out the value, which may be a secret.
-    if (decoded.problem !== undefined)
-      this.#zk.runtime.log.warn(
-        `${path} ${decoded.problem}; all settings from the same write keep their previous values, or their defaults`,
-      )
+    if (decoded.problem !== undefined && this.#isOpen) this.#report(`${path} ${decoded.problem}`)
     return decoded
   }
 
@@ -143,7 +175,7 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
    * Changes settings for all applications, in one transaction. The changes must fit into one request, which
    * is limited to 1 MB by default. When the promise resolves, `values` reflects this write or a later write.
    *
-   * @throws {TypeError} If the value of an array, an object or a setting with a schema is invalid.
+   * @throws {TypeError} If a value is invalid.
    * @example await config.set({ batchSize: 20 })
    */
   async set(changes: Partial<SettingsOf<D>>): Promise<void> {
@@ -220,9 +252,7 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
         )
       const text = codec.encode(value)
       const { problem } = codec.decode(text)
-      // Any text may be written to a string, number or boolean setting that has no schema. Readers ignore
-      // an invalid value and log a warning.
-      if (problem !== undefined && !codec.isSimple) throw new TypeError(`the new value of ${path} ${problem}`)
+      if (problem !== undefined) throw new TypeError(`the new value of ${path} ${problem}`)
       texts.set(path, text)
     }
     return texts
@@ -239,7 +269,7 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
           exists[index] ? { op: 'setData', path, data } : { op: 'create', path, data },
       )
       try {
-        if (await this.#commit(operations)) return
+        if (await commitSettings(zk, this.#path, operations)) return
       } catch (error) {
         // If it is unknown whether the write was applied, write again, because `set` must not resolve before
         // the values are stored.
@@ -258,44 +288,9 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
       await this.#reader.current()
       if (!conditions.every(([name, value]) => isDeepStrictEqual(this.#values[name], value))) return false
       if (texts.size === 0) return true
-      const snapshot = this.#snapshot
-      const paths = new Set([...conditions.map(([name]) => childPath(this.#path, name)), ...texts.keys()])
-      const operations = [...paths].flatMap(path =>
-        conditionally(path, snapshot.get(path)?.stat.version, texts.get(path)),
-      )
-      // The transaction writes all settings or none, so a single unchanged znode proves that it was not
-      // applied.
-      const isUntouched = async () => {
-        for (const path of texts.keys()) {
-          const before = snapshot.get(path)?.stat.mzxid
-          if (before !== undefined && (await zk.exists(path))?.mzxid === before) return true
-        }
-        return false
-      }
-      if (await this.#commit(operations, isUntouched)) return true
-    }
-  }
-
-  /**
-   * Commits the operations. Returns false if they were not applied, in which case the caller must read the
-   * znodes again and retry.
-   */
-  async #commit(operations: readonly Operation[], isUntouched?: () => Promise<boolean>): Promise<boolean> {
-    try {
-      return await commitOnce(this.#zk, { path: this.#path, operations, ...(isUntouched && { isUntouched }) })
-    } catch (error) {
-      if (!(error instanceof MultiError)) throw error
-      const failed = operations[error.failedIndex]
-      if (error.code === errorCode.NOAUTH && failed !== undefined && provesAbsence(failed))
-        throw new ZooKeeperError(errorCode.NOAUTH, failed.path, {
-          detail:
-            'a setting without a znode can be compared only by a client that may create and delete that znode. Fix: first write the setting from a client that has the CREATE permission',
-          cause: error,
-        })
-      if (!isCode(error, errorCode.NONODE, errorCode.NODEEXISTS, errorCode.BADVERSION)) throw error
-      if (failed?.op === 'create' && error.code === errorCode.NONODE)
-        await ensureParent(this.#zk, failed.path)
-      return false
+      const compared = conditions.map(([name]) => childPath(this.#path, name))
+      const write = { path: this.#path, snapshot: this.#snapshot, compared, texts }
+      if (await commitIfUnchanged(zk, write)) return true
     }
   }
 
@@ -307,28 +302,6 @@ export class SharedConfig<D extends Defaults> implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
   }
-}
-
-/**
- * Returns the operations for a conditional write. The operations fail unless the znode has the given version;
- * an undefined version means that the znode must not exist. If `data` is undefined, the operations only check
- * the condition.
- */
-function conditionally(path: string, version: number | undefined, data: string | undefined): Operation[] {
-  if (version !== undefined)
-    return [data === undefined ? { op: 'check', path, version } : { op: 'setData', path, data, version }]
-  if (data !== undefined) return [{ op: 'create', path, data }]
-  // ZooKeeper has no operation that checks that a znode is absent, so create and delete the znode in one
-  // transaction. The create fails if the znode exists, and readers never see the temporary znode.
-  return [
-    { op: 'create', path },
-    { op: 'delete', path },
-  ]
-}
-
-/** Whether the operation belongs to the create-and-delete pair that checks that a znode does not exist. */
-function provesAbsence(operation: Operation): boolean {
-  return operation.op === 'delete' || (operation.op === 'create' && operation.data === undefined)
 }
 
 function checkSettings(settings: unknown, subject: string): void {

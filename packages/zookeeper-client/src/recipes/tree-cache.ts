@@ -16,7 +16,7 @@ import { catchUp } from './znodes.ts'
  *
  * The cache shows the changes of each znode in order, but may skip intermediate states. The copy as a whole
  * is not a snapshot: use `SharedConfig` for values that must change together. The cache leaves out the
- * short-lived receipts that other recipes create.
+ * receipts and descriptions that other recipes create.
  *
  * Corresponds to Curator's `CuratorCache`.
  */

@@ -18,7 +18,7 @@ import { ignore, isCode } from '../persist.ts'
 import { batchSize, childPath } from '../subtrees.ts'
 import type { WatchEvent } from '../watch-registry.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { isReceipt } from './receipts.ts'
+import { isBookkeeping } from './bookkeeping.ts'
 
 /** A change to a cached znode. For a `deleted` change, `data` and `stat` hold the last cached values. */
 export interface TreeChange extends Znode {
@@ -164,7 +164,7 @@ export class TreeMirror implements Source<TreeChange[]> {
   #applyChildren(path: string, names: readonly string[], toRead: Set<string>): void {
     const entry = this.#entries.get(path)
     if (entry === undefined) return
-    const listed = new Set(names.filter(name => !isReceipt(name)).map(name => childPath(path, name)))
+    const listed = new Set(names.filter(name => !isBookkeeping(name)).map(name => childPath(path, name)))
     for (const child of entry.children) if (!listed.has(child)) this.#drop(child)
     for (const child of listed) if (!entry.children.has(child)) toRead.add(child)
   }

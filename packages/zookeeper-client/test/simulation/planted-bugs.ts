@@ -18,7 +18,7 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     wrong: 'for (let round = 1; round === 1; round++) {',
   },
   'compares and sets without a version': {
-    file: `${recipes}/shared-config.ts`,
+    file: `${recipes}/settings-transaction.ts`,
     right: "{ op: 'setData', path, data, version }",
     wrong: "{ op: 'setData', path, data }",
   },

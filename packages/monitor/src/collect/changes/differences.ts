@@ -2,14 +2,11 @@
  * Compares two readings of settings, ACLs, quotas or users, and describes each change with its undo. Pure.
  */
 import type { Acl, Quota, ScramUser } from '@vivarium/kafka-client'
+import { looksLikeCredential } from '@vivarium/platform/internal/base'
 import type { ClusterChange } from '../../records/clients.ts'
 
 export type Difference = Omit<ClusterChange, 'ts'>
 
-/** Brokers withhold sensitive values, but may not know that the setting of a plugin is one. */
-const secretNames = /password|secret|jaas|credential|user\.info|[._](key|token)$/i
-/** A URL can have credentials before its host, or in its query. */
-const secretUrls = /:\/\/[^\s,]*[@?]/
 /** Every reassignment rewrites these lists, which have an entry for each replica. */
 const throttledReplicas = /\.throttled\.replicas$/
 /** Apache's brokers may call this setting sensitive and withhold its value, but still show that it is set. */
@@ -33,10 +30,11 @@ export function settingsIn(
 ): Settings {
   return new Map(
     configs
+      // Brokers withhold sensitive values, but may not know that the setting of a plugin is one.
       .filter(
-        ({ name, isSensitive }) => (!isSensitive && !secretNames.test(name)) || throttledRate.test(name),
+        ({ name, value, isSensitive }) =>
+          (!isSensitive && !looksLikeCredential(name, value ?? '')) || throttledRate.test(name),
       )
-      .filter(({ value }) => !secretUrls.test(value ?? ''))
       .map(({ name, value, configSource }) => [name, { value, source: configSource }]),
   )
 }

@@ -1,0 +1,29 @@
+// Judges a change of settings against what is stored, and against what programs have described. Pure.
+import { nearest } from '@vivarium/platform'
+import { type Description, parseSetting, type SettingTexts } from '@vivarium/zookeeper-client/internal'
+
+type Descriptions = ReadonlyMap<string, Description>
+
+/** Says why programs reject a text, as in "is not a number". Returns null if its type is right. */
+export function problemOf(description: Description | undefined, text: string | null): string | null {
+  if (description === undefined || text === null) return null
+  return parseSetting(description.type, text).problem ?? null
+}
+
+/** The reasons to refuse changes that are not forced. They leave out the values, which may be secrets. */
+export function objectionsTo(changes: SettingTexts, descriptions: Descriptions): string[] {
+  return [...changes].flatMap(([name, text]) => {
+    if (text === null) return []
+    if (!descriptions.has(name)) {
+      const near = nearest(name, [...descriptions.keys()])
+      return [`No program has described a setting ${name}${near === null ? '.' : `; did you mean ${near}?`}`]
+    }
+    const problem = problemOf(descriptions.get(name), text)
+    return problem === null ? [] : [`The new value of ${name} ${problem}.`]
+  })
+}
+
+/** The settings whose new value only a program can check. */
+export function uncheckedAmong(changes: SettingTexts, descriptions: Descriptions): string[] {
+  return [...changes.keys()].filter(name => changes.get(name) !== null && descriptions.get(name)?.hasSchema)
+}
