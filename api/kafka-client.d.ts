@@ -128,6 +128,7 @@ export interface AlertRecord {
         path?: string | undefined;
         change?: string | undefined;
         undo?: string | undefined;
+        expiry?: string | undefined;
         consequences?: string | undefined;
         impact?: string | undefined;
         cause?: string | undefined;
@@ -268,6 +269,15 @@ export interface ClientRecord {
     errorsPerSecond: number | null;
     watches: number | null;
     ephemerals: number | null;
+    expiredSessions?: number;
+    closedSessions?: number;
+    endedSessions?: {
+        ts: number;
+        isExpired: boolean;
+        timeoutMs: number;
+        ephemerals: number;
+        user: string | null;
+    }[];
 }
 export interface ClientWarning {
     clientId: string;
@@ -1119,6 +1129,7 @@ export type ServerRole = 'leader' | 'follower' | 'observer' | 'standalone' | 're
 export interface ServerSettings {
     tickTime: number;
     voters: number[];
+    dataDir?: string | undefined;
     dataLogDir?: string | undefined;
     observers?: number[] | undefined;
     maxClientCnxns?: number | undefined;

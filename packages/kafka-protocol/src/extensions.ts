@@ -64,6 +64,18 @@ export const restoreRemoteLog = api(
   },
 )
 
+/** Tells how long ago consumers have last fetched from one broker. */
+export const describeFetchTimes = api(
+  { key: 20_004, name: 'DescribeFetchTimes', versions: [0, 0], flexibleFrom: 0 },
+  { consumers: array({ clientId: string(), clientHost: string() }) },
+  {
+    throttleTimeMs: int32(),
+    errorCode: int16(),
+    /** In the order of the request; −1 for a consumer that the broker does not know. */
+    idleMs: array(int64()),
+  },
+)
+
 /** Lists the clients that have written to topics through one broker since its start. */
 export const describeProducerTraffic = api(
   { key: 20_002, name: 'DescribeProducerTraffic', versions: [0, 0], flexibleFrom: 0 },

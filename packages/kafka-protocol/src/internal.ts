@@ -30,6 +30,7 @@ export {
   safeReplication,
 } from './default-replication.ts'
 export { EncodedItems } from './encoded-items.ts'
+export { describeFetchTimes } from './extensions.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'
 export {
   alterMirror,

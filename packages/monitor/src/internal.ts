@@ -2,7 +2,7 @@
 // modules.
 
 export type { AlertFacts } from '@vivarium/kafka-client/monitoring'
-export { isLasting, isOutage, isZooKeeperOutage } from './alerts/causes.ts'
+export { isGroupTrouble, isLasting, isOutage, isZooKeeperOutage } from './alerts/causes.ts'
 export {
   acknowledgedPrefix,
   acknowledgementKey,
@@ -25,4 +25,5 @@ export { transactionInWords } from './rules/groups/waits.ts'
 export { shutdownMessage, startMessage } from './rules/logs/lifecycle-messages.ts'
 export { logPatterns } from './rules/logs/log-patterns.ts'
 export { quotedError } from './rules/logs/new-errors.ts'
+export { subjectsOf } from './rules/origin.ts'
 export { ownerInWords } from './rules/zookeeper/culprits.ts'

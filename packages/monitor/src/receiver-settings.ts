@@ -63,17 +63,18 @@ export const receiver = z
     from: z.string().optional(),
     to: z.array(z.string()).min(1).optional(),
     minimum: severity.default('info'),
-    /**
-     * Restricts this receiver to alerts with matching topics, groups and severities. In names, `*` is a
-     * wildcard.
-     */
+    /** Restricts this receiver to the alerts that match every key. In the values, `*` is a wildcard. */
     match: z
       .strictObject({
+        name: oneOrMore(z.string().min(1)),
+        labels: z.record(z.string(), oneOrMore(z.string().min(1))).optional(),
         topic: oneOrMore(z.string().min(1)),
         group: oneOrMore(z.string().min(1)),
         severity: oneOrMore(severity),
       })
       .optional(),
+    /** Restricts this receiver to the alerts that no receiver with a `match` asks for. */
+    fallback: z.boolean().optional(),
     /** The interval between reminders for an unacknowledged critical alert. 0 disables reminders. */
     remindMinutes: z.number().min(0).optional(),
   })

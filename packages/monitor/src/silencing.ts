@@ -1,8 +1,20 @@
 import { explains, isCause } from './alerts/causes.ts'
+import { isMatch, matchOf } from './alerts/matching.ts'
 import type { AlertRecord } from './records.ts'
 import { relationsOf, rules } from './rules/built-in.ts'
 
 const maintenance = 'maintenance '
+const matching = 'match '
+
+/** Key of the silence for all alerts that match pairs such as `name=Consumer*` and `team=payments`. */
+export function matchKey(pairs: readonly [key: string, pattern: string][]): string {
+  return matching + new URLSearchParams(pairs.toSorted())
+}
+
+/** The pairs of such a silence; null for any other key. */
+export function pairsIn(key: string): [key: string, pattern: string][] | null {
+  return key.startsWith(matching) ? [...new URLSearchParams(key.slice(matching.length))] : null
+}
 
 /** Key of the silence for maintenance on a server or broker, such as `broker-1`. */
 export function maintenanceKey(name: string): string {
@@ -14,7 +26,7 @@ export function underMaintenance(key: string): string | null {
   return key.startsWith(maintenance) ? key.slice(maintenance.length) : null
 }
 
-type Named = Pick<AlertRecord, 'rule' | 'fingerprint' | 'labels'>
+type Named = Pick<AlertRecord, 'rule' | 'fingerprint' | 'labels'> & Partial<Pick<AlertRecord, 'severity'>>
 
 /** The server or broker whose failure an alert reports; null for all other alerts. */
 export function failedIn(alert: Pick<AlertRecord, 'rule' | 'labels'>): string | null {
@@ -66,7 +78,10 @@ function kindOf(name: string): 'broker' | 'server' {
  * Whether a silence with this key matches the alert. A maintenance window for a broker or server also
  * silences the consequences of its downtime, but never an alert about unavailable data.
  */
-export function isSilencedBy(key: string, { rule, fingerprint, labels }: Named): boolean {
+export function isSilencedBy(key: string, { rule, fingerprint, labels, severity }: Named): boolean {
+  const pairs = pairsIn(key)
+  if (pairs !== null)
+    return pairs.length > 0 && isMatch(matchOf(pairs), { rule, labels, ...(severity && { severity }) })
   const name = underMaintenance(key)
   if (name === null) return key === rule || key === fingerprint
   const { silencedBy } = relationsOf({ rule })

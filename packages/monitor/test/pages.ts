@@ -7,7 +7,9 @@ export function pagesOf(...scenes: [seconds: number, scene: Scene][]) {
   const incidents = new Incidents()
   const pages = scenes.flatMap(([seconds, scene]) =>
     Array.from({ length: seconds }, () => {
+      const known = story.alerts.length
       story.play(1, scene)
+      incidents.noteEndings(story.alerts.slice(known))
       return incidents.update(story.engine.alerts, story.engine.state.view, () => false)
     }).flat(),
   )

@@ -42,6 +42,7 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   const nowMs = clock.monotonicMs()
   const reader = readerOf(request, context)
   if (reader.replicaId >= 0) broker.replicas.isolation.heardOf(reader.replicaId)
+  else broker.metrics.traffic.fetchTimes.note(context, nowMs)
   if (reader.replicaId >= 0) memory.isForPeer ||= context.client.sees('ClusterAction', 'Cluster')
   const nameOf = (id: string) => broker.metadata.topicName(id) ?? ''
   const verdict = broker.fetchSessions.open(request, reader.usesIds, nameOf, nowMs)

@@ -1,3 +1,4 @@
+import { FetchTimes } from './fetch-times.ts'
 import { ProducerTraffic, type Sender } from './producer-traffic.ts'
 
 /** Counts records and bytes of one topic. Requests only add to these fields, to save time. */
@@ -33,6 +34,7 @@ interface SettledBatch {
 /** The traffic of each topic that has a partition on this broker. */
 export class TrafficByTopic {
   readonly producers: ProducerTraffic = new ProducerTraffic()
+  readonly fetchTimes: FetchTimes = new FetchTimes()
   readonly #topics = new Map<string, Traffic>()
   /** Sum of the deleted topics, so that the broker's totals never decrease. */
   readonly #deleted = new Traffic()

@@ -3,6 +3,7 @@ import type { AlertRecord } from '@vivarium/monitor'
 import { severityRanks } from '@vivarium/monitor/internal/client'
 import { isSilencedBy } from '@vivarium/monitor/silencing'
 import type { CommandIo } from '../io.ts'
+import { pairsOf } from '../monitoring/alert-words.ts'
 import { findMonitor, monitorOptions, settingsFileOf } from '../monitoring/find-monitor.ts'
 import { openAlerts } from '../monitoring/monitor-state.ts'
 import { runMonitor } from '../monitoring/run-monitor.ts'
@@ -15,12 +16,14 @@ import { type Given, ToolError, tool } from '../tool/tool.ts'
 const spec = {
   name: 'vivarium alerts',
   about: 'List or silence alerts, or send a test alert and its resolution to each receiver.',
-  words: '[list|silence|unsilence|silences|test] [<rule>|<fingerprint>]',
+  words: '[list|silence|unsilence|silences|test] [<rule>|<fingerprint>] [<label>=<value> …]',
   runsBare: true,
   defaultCluster: 'own choice',
   findsLocalCluster: true,
   misuseExitCode: 2,
-  exitCodes: { 1: 'the alerts cannot be read, a receiver failed the test, or no receiver is configured' },
+  exitCodes: {
+    1: 'the alerts cannot be read, a receiver failed the test, or no receiver would get the alert',
+  },
   options: {
     ...monitorOptions,
     for: { ...takesDuration(), synonyms: ['duration'], about: 'Length of the silence.', default: '1h' },
@@ -29,7 +32,7 @@ const spec = {
       synonyms: ['comment'],
       about: 'The reason for the silence, shown on the Alerts page.',
     },
-    force: { about: 'Silence a rule of your own that has no open alert.' },
+    force: { about: 'Silence a rule of your own, or labels, although no open alert matches.' },
     alerts: { argument: '<file>', about: 'An alerts.json to test instead of the active one.' },
   },
   examples: [
@@ -38,9 +41,10 @@ const spec = {
     'vivarium alerts unsilence UnderReplicated',
     'vivarium alerts list --monitor /etc/vivarium/monitor.json --json',
     'vivarium alerts test --alerts /tmp/alerts.json',
+    'vivarium alerts test ConsumerStuck group=billing',
   ],
   notes:
-    'The test needs no running cluster. It reads secrets and proxy settings from this command’s environment.',
+    'With the name of an alert, the test only shows the receivers that it would reach. The test needs no running cluster. It reads secrets and proxy settings from this command’s environment.',
 } as const
 
 /** A monitor whose newest sample in Kafka is older than this has stopped, or cannot write to Kafka. */
@@ -58,7 +62,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     return (await import('../monitoring/silence-alerts.ts'))[verb](options, io, out)
   const action = options.words.join(' ') || 'list'
   if (action === 'list') return list(options, io, out)
-  if (action === 'test') return testReceivers(options, io, out)
+  if (verb === 'test') return testReceivers(options, io, out)
   throw new UsageError(`The actions are list, silence, unsilence, silences and test, not ${action}`)
 })
 
@@ -113,5 +117,9 @@ function testReceivers(options: Given<typeof spec>, io: CommandIo, out: Output):
       `There is no ${config}. Fix: start the cluster once, or pass a monitor.json with --monitor`,
     )
   const alerts = options.value('alerts')
-  return runMonitor([config, '--test-alerts', ...(alerts === null ? [] : [alerts])], io, out)
+  const pairs = pairsOf(options.words.slice(1))
+  if (pairs.length > 0 && pairs.filter(([key]) => key === 'name').length !== 1)
+    throw new UsageError('Name one alert, as in: vivarium alerts test ConsumerStuck group=billing')
+  const task = pairs.length === 0 ? ['--test-alerts'] : ['--test-routes', `${new URLSearchParams(pairs)}`]
+  return runMonitor([config, ...task, ...(alerts === null ? [] : [alerts])], io, out)
 }

@@ -1,3 +1,4 @@
+import { impactOf, isGroupTrouble } from '@vivarium/monitor/internal'
 import { failedIn, followsFrom } from '@vivarium/monitor/silencing'
 import type { Brief } from './live.ts'
 
@@ -15,13 +16,23 @@ const rank = { critical: 0, warning: 1, info: 2 }
 /** If a rule has more alerts than this, they are combined into one entry. */
 const maxSingle = 5
 
-/** Puts the alerts that follow from the failure of a server or broker beneath it. The worst come first. */
+/**
+ * Puts the alerts that follow from the failure of a server or broker beneath it, and those about one consumer group
+ * beneath the worst of them. The worst come first.
+ */
 export function entriesOf(alerts: readonly Alert[]): AlertEntry[] {
   const sorted = alerts.toSorted(worstFirst)
   const failures = sorted.filter(alert => failedIn(alert) !== null)
   const causes = new Map(
     sorted.map(alert => [alert, failures.find(failure => followsFrom(failedIn(failure)!, alert))]),
   )
+  const troubles = sorted.filter(alert => causes.get(alert) === undefined && isGroupTrouble(alert))
+  for (const ofGroup of Map.groupBy(troubles, ({ labels }) => labels.group).values()) {
+    const severest = ofGroup.filter(({ severity }) => severity === ofGroup[0]!.severity)
+    const worst = impactOf(severest, 0)?.rule
+    const main = severest.find(({ rule }) => rule === worst) ?? severest[0]!
+    for (const alert of ofGroup) if (alert !== main) causes.set(alert, main)
+  }
   const own = sorted.filter(alert => causes.get(alert) === undefined)
   const byRule = Map.groupBy(own, ({ rule }) => rule)
   return own.flatMap(alert => {

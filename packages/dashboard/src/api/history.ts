@@ -29,7 +29,7 @@ export interface PastGroup {
  */
 export interface ClusterEvent {
   ts: number
-  kind: 'alert' | 'resolved' | 'down' | 'restart' | 'election' | 'config'
+  kind: 'alert' | 'resolved' | 'expired' | 'down' | 'restart' | 'election' | 'config'
   text: string
   /** The server, broker, group or topic that the event is about. */
   subject?: string | undefined

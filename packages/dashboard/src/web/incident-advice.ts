@@ -1,4 +1,5 @@
 // Pure functions that describe the diagnosis of an incident and suggest the next steps.
+import { subjectsOf } from '@vivarium/monitor/internal'
 import { failedIn } from '@vivarium/monitor/silencing'
 import type { Failure, IncidentStatus } from '../api/incidents.ts'
 import { dateTime } from './format.ts'
@@ -82,10 +83,9 @@ export function stepsFor(
 const causedByClients =
   /^(OutstandingRequests|LatencyHigh|PendingSyncs|Connections(High|Rejected)|FileDescriptors|ZnodeCount|DataSize|WatchCount|LargeAnswers|QuotaExceeded|EphemeralsDrop|SessionsExpired|SessionExpiryBurst)$/
 
-function actionFor(
-  { rule, labels, annotations }: IncidentStatus['alert'],
-  mayAdminister: boolean,
-): Step['action'] {
+function actionFor(alert: IncidentStatus['alert'], mayAdminister: boolean): Step['action'] {
+  const { rule, annotations } = alert
+  const labels = subjectsOf(alert)
   const hasCulprit =
     (annotations.client ?? annotations.path) !== undefined && !labels.server?.startsWith('broker-')
   if (mayAdminister && (hasCulprit || causedByClients.test(rule)))

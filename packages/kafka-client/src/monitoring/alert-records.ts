@@ -50,6 +50,8 @@ export interface AlertRecord {
     /** The change that has caused the alert, with its time, and the command that undoes that change. */
     change?: string | undefined
     undo?: string | undefined
+    /** Set if the alert of a program has ended only because it was not renewed. */
+    expiry?: string | undefined
     /** Only in notifications: the other alerts of the incident, one on each line. */
     consequences?: string | undefined
     /** Only in notifications: what clients notice, and why. Both are missing if no impact is known. */

@@ -6,12 +6,12 @@ import type { Severity } from './alert-records.ts'
 export interface RaisedAlert {
   /** Letters and digits, beginning with a capital, such as `ManyErrors`. It must not be the name of a rule. */
   name: string
-  /** Up to 16. `topic` and `group` choose the receivers' routes, and maintenance of a `server` or `broker` silences. */
+  /** Up to 16. Receivers and silences can match them, and maintenance of a `server` or `broker` silences. */
   labels?: Readonly<Record<string, string>> | undefined
   severity: Severity
   /** Plain text. The monitor keeps the first 1,000 characters, on one line. */
   summary: string
-  /** The alert resolves this long after the timestamp of its newest record: 300 by default, and at most a day. */
+  /** The alert expires this long after the timestamp of its newest record: 300 by default, and at most a day. */
   expiresInSeconds?: number | undefined
   /** Resolves the alert at once. */
   isResolved?: boolean | undefined

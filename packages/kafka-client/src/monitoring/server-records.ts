@@ -36,7 +36,8 @@ export interface ServerSettings {
   tickTime: number
   /** Ids of the voting members, in order. Empty for a standalone server. */
   voters: number[]
-  /** The directory of the transaction log, which may differ. */
+  /** The directories of the snapshots and of the transaction log, which may differ. */
+  dataDir?: string | undefined
   dataLogDir?: string | undefined
   /** Ids of the observers, if there are any. */
   observers?: number[] | undefined
@@ -49,7 +50,7 @@ export interface ClientRecord {
   /** Milliseconds since the Unix epoch. All records of one sample have the same time. */
   ts: number
   cluster: string
-  /** The client's IP address. */
+  /** The client's IP address. It is `unknown` for ended sessions whose address no running server knows. */
   client: string
   /** Open connections. Each session has one. */
   connections: number
@@ -60,4 +61,18 @@ export interface ClientRecord {
   watches: number | null
   /** Ephemeral znodes. Apache's servers tell them only if they allow the command `dump`. */
   ephemerals: number | null
+  /** The sessions that have ended since the previous sample. Only Vivarium's servers tell them. */
+  expiredSessions?: number
+  closedSessions?: number
+  /** Up to 20 of those sessions, the expired ones first. One sample describes at most 1,000. */
+  endedSessions?: {
+    /** The time of the end. */
+    ts: number
+    isExpired: boolean
+    timeoutMs: number
+    /** The number of ephemeral znodes that were deleted with it. */
+    ephemerals: number
+    /** Null if the client has not logged in, or if the monitor has not. */
+    user: string | null
+  }[]
 }

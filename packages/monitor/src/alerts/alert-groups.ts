@@ -39,6 +39,10 @@ export class KnownAlerts {
     this.#firing = new Map(firing.map(alert => [episodeOf(alert), alert]))
   }
 
+  has(alert: AlertRecord): boolean {
+    return this.#firing.has(episodeOf(alert))
+  }
+
   /** Records notifications that the receiver has accepted. */
   note(alerts: readonly AlertRecord[]): void {
     for (const alert of alerts)

@@ -126,6 +126,7 @@ export class AlertQueue {
     const isAlike = ({ alert, isSentAlone }: Entry) =>
       !isSentAlone &&
       alert.state === first.alert.state &&
+      alert.annotations.expiry === first.alert.annotations.expiry &&
       (alert.incident ?? alert.rule) === (first.alert.incident ?? first.alert.rule)
     const together = first.isSentAlone ? [first] : [first, ...others.filter(isAlike)]
     return together.slice(0, max).map(({ alert }) => alert)

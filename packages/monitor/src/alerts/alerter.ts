@@ -272,11 +272,13 @@ export class Alerter {
     if (!this.#isActive) return notifier.receivers.deliver()
     const transitions = this.#engine.evaluate()
     if (transitions === null) return
+    this.#incidents.noteEndings(transitions)
     const notifications = this.#incidents.update(
       this.#engine.alerts,
       view,
       notifier.isSilenced,
       notifier.isAcknowledged,
+      notifier.receivers.areSelective ? notifier.receivers.audienceOf : undefined,
     )
     if (transitions.length > 0) this.#events.transitions(transitions)
     if (transitions.length > 0 || notifications.length > 0) this.#notify(notifications)

@@ -72,7 +72,8 @@ function linesOf(alerts: readonly AlertRecord[], stillFiring: readonly AlertReco
   const left = stillFiring
     .slice(0, maxStillFiring)
     .map(({ annotations }) => `Still firing: ${annotations.summary}`)
-  return [...own, ...left]
+  const { expiry } = alerts[0]!.annotations
+  return [...own, ...(expiry === undefined ? [] : [expiry]), ...left]
 }
 
 /** Returns an alert's advice, after the change that has caused the alert and the command that undoes it. */
@@ -157,8 +158,11 @@ const maxSlackLine = 400
 function slackBody(alerts: readonly AlertRecord[], stillFiring: readonly AlertRecord[]): unknown {
   const first = alerts[0]!
   const isOver = statusOf(first) === 'resolved'
-  const colour =
-    isOver && stillFiring.length === 0 ? 'good' : first.severity === 'critical' ? 'danger' : 'warning'
+  const colour = isAllClear(first, stillFiring)
+    ? 'good'
+    : first.severity === 'critical'
+      ? 'danger'
+      : 'warning'
   const advice = isOver ? '' : `\n${adviceOf(first, slackCode)}`
   const lines = linesOf(alerts, stillFiring).map(line => `• ${slackText(line)}`)
   let text = ''
@@ -180,14 +184,14 @@ function slackBody(alerts: readonly AlertRecord[], stillFiring: readonly AlertRe
 
 /**
  * Escapes untrusted text. Slack interprets `<!channel>` and `<http://…|a link>` as commands. Mattermost and
- * Discord interpret `@channel` and `@everyone`, so an invisible character is inserted after each `@`.
+ * Discord interpret `@channel`, `@everyone` and `[a link](http://…)`, so an invisible character breaks these up.
  */
 function slackText(text: string): string {
   return shortened(text, maxSlackLine)
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')
     .replaceAll('>', '&gt;')
-    .replaceAll('@', '@\u200b')
+    .replace(/@|\](?=[([])/g, '$&\u200b')
 }
 
 /** Formats untrusted text as code, in which mentions have no effect, so that it can be copied unchanged. */
@@ -205,8 +209,11 @@ function teamsBody(alerts: readonly AlertRecord[], stillFiring: readonly AlertRe
   const first = alerts[0]!
   const { impact, cause, link } = first.annotations
   const isOver = statusOf(first) === 'resolved'
-  const color =
-    isOver && stillFiring.length === 0 ? 'Good' : first.severity === 'critical' ? 'Attention' : 'Warning'
+  const color = isAllClear(first, stillFiring)
+    ? 'Good'
+    : first.severity === 'critical'
+      ? 'Attention'
+      : 'Warning'
   // Unlike a TextBlock, a TextRun does not interpret Markdown, so a log line cannot become a link.
   const paragraph = (text: string, style = {}) => ({
     type: 'RichTextBlock',
@@ -275,7 +282,12 @@ function statusOf(alert: AlertRecord): 'firing' | 'resolved' {
   return alert.state === 'firing' ? 'firing' : 'resolved'
 }
 
+function isAllClear(alert: AlertRecord, stillFiring: readonly AlertRecord[]): boolean {
+  return statusWordOf(alert, stillFiring) === 'Resolved'
+}
+
 function statusWordOf(alert: AlertRecord, stillFiring: readonly AlertRecord[]): string {
+  if (statusOf(alert) === 'resolved' && alert.annotations.expiry !== undefined) return 'Expired'
   if (statusOf(alert) === 'resolved') return stillFiring.length === 0 ? 'Resolved' : 'Partly resolved'
   if (alert.isUpdate) return 'Update'
   return alert.isReminder ? 'Still firing' : 'Firing'

@@ -2,9 +2,11 @@
  * Pure functions that determine the client impact and the cause of alerts. Both notifications and the
  * dashboard use them.
  */
+
 import type { AlertRecord } from '../records.ts'
 import { relationsOf } from '../rules/built-in.ts'
 import { factsOf } from '../rules/facts.ts'
+import { isRaised } from '../rules/origin.ts'
 import { kafkaDown, type Tense } from '../rules/relations.ts'
 import { depthOf, explains, isCause, isRoot, isZooKeeperOutage, needsZooKeeperOutage } from './causes.ts'
 
@@ -109,6 +111,7 @@ export function impactOf(
  * per-group alerts, which can be numerous.
  */
 export function concernsOthers(alert: Alert): boolean {
+  if (isRaised(alert)) return false
   return isCause(alert) || (alert.labels.group === undefined && alert.labels.topic === undefined)
 }
 

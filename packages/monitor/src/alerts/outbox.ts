@@ -16,17 +16,19 @@
  * - A silenced alert stays queued. If it resolves during the silence, it is never sent.
  * - The queue is bounded. An overflow drops the least severe alerts and logs an error.
  */
+
 import { background, backoff, type Clock, type Disk, type Log, sleep } from '@vivarium/platform'
-import { type AlertRecord, severityRanks } from '../records.ts'
+import type { AlertRecord } from '../records.ts'
 import type { ReceiverTrouble } from '../rules/view.ts'
 import { SavedFile } from '../saved-file.ts'
 import { KnownAlerts } from './alert-groups.ts'
 import { AlertQueue, longParking, type Parking } from './alert-queue.ts'
+import { type Addressed, withOwnConsequences } from './audiences.ts'
 import { alertmanagerResendMs, alertsPerPost } from './forms.ts'
 import { episodeOf } from './impact.ts'
 import { type Answer, type Receiver, send } from './receiver.ts'
 import { reminders } from './reminders.ts'
-import { isRoutedTo } from './routing.ts'
+import { isSelective, type Route, reaches } from './routing.ts'
 import type { Transport } from './transport.ts'
 
 const retries = { initialMs: 1_000, maxMs: 10_000 }
@@ -64,6 +66,8 @@ export class Outbox {
   /** Name of the file that holds its queue. */
   readonly file: string
   readonly #receiver: Receiver
+  readonly #route: Route
+  readonly #allRoutes: () => readonly Route[]
   readonly #saved: SavedFile<AlertRecord[]>
   readonly #world: OutboxWorld
   readonly #isSilenced: (alert: AlertRecord) => boolean
@@ -88,6 +92,7 @@ export class Outbox {
     world: OutboxWorld,
     isSilenced: (alert: AlertRecord) => boolean,
     isAcknowledged: (alert: AlertRecord) => boolean = () => false,
+    allRoutes: () => readonly Route[] = () => [],
   ) {
     // PagerDuty gets no reminders by default, because it has its own escalation policies.
     const { remindMinutes = receiver.form === 'pagerduty' ? 0 : defaultRemindMinutes } = receiver
@@ -95,6 +100,8 @@ export class Outbox {
     this.name = name
     this.file = file
     this.#receiver = receiver
+    this.#route = { receiver, name }
+    this.#allRoutes = allRoutes
     this.#saved = new SavedFile(path, world)
     this.#world = world
     this.#isSilenced = isSilenced
@@ -173,15 +180,22 @@ export class Outbox {
     if (this.#queue.alerts.length < length) void this.#save()
   }
 
-  /**
-   * Whether to send an alert to this receiver. A receiver gets no alerts about its own failures. PagerDuty
-   * gets only the first alert of an incident, because every further alert would page somebody again.
-   */
-  #isWanted = (alert: AlertRecord): boolean =>
-    severityRanks[alert.severity] >= severityRanks[this.#receiver.minimum] &&
-    isRoutedTo(this.#receiver.match ?? {}, alert) &&
-    alert.labels.receiver !== this.name &&
-    (this.#receiver.form !== 'pagerduty' || (alert.incident ?? alert.fingerprint) === alert.fingerprint)
+  /** PagerDuty gets only its first alert of an incident, because every further alert would page somebody again. */
+  #isWanted = (alert: Addressed): boolean => {
+    // A new receiver may have taken an alert from the fallback, which still needs the resolution.
+    if (alert.state !== 'firing' && this.#known.has(alert)) return true
+    const isFirst = alert.firstFor?.[this.file] !== undefined
+    if (alert.isForwarded) return isFirst
+    const isMain = (alert.incident ?? alert.fingerprint) === alert.fingerprint
+    return (
+      reaches(this.#route, alert, this.#allRoutes()) &&
+      (this.#receiver.form !== 'pagerduty' || isMain || isFirst)
+    )
+  }
+
+  #tailored(alerts: readonly AlertRecord[]): readonly AlertRecord[] {
+    return isSelective(this.#route) ? alerts.map(alert => withOwnConsequences(alert, this.file)) : alerts
+  }
 
   /** null while the receiver accepts everything. */
   get trouble(): ReceiverTrouble | null {
@@ -280,8 +294,8 @@ export class Outbox {
       const batch = this.#next()
       if (batch.length === 0) return
       this.#queue.posting(batch)
-      const others = this.#known.besides(batch)
-      const answer = await send(this.#receiver, batch, this.#world, signal, others)
+      const others = this.#tailored(this.#known.besides(batch))
+      const answer = await send(this.#receiver, this.#tailored(batch), this.#world, signal, others)
       if (this.#isClosed) return
       if (answer.outcome === 'failed') {
         await this.#backOff(batch[0]!, answer)

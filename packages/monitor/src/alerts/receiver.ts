@@ -1,15 +1,15 @@
 import { createHmac } from 'node:crypto'
 import type { Clock } from '@vivarium/platform'
 import { reportIfBug } from '@vivarium/platform/internal/base'
-import type { AlertRecord, Severity } from '../records.ts'
+import type { AlertRecord } from '../records.ts'
 import { hashOf } from '../rules/hash.ts'
 import { withLink } from './annotate.ts'
 import { bodyFor, mailFor, type PayloadFormat } from './forms.ts'
 import { retryAfterMsOf } from './retry-after.ts'
-import type { Match } from './routing.ts'
+import type { Choice } from './routing.ts'
 import { type Endpoint, postJson, sendMail, type Transport } from './transport.ts'
 
-export interface Receiver extends Endpoint {
+export interface Receiver extends Endpoint, Choice {
   form: PayloadFormat
   /** Signs each post, so that the receiver can verify the sender. */
   secret?: string | undefined
@@ -18,9 +18,6 @@ export interface Receiver extends Endpoint {
   /** Sender and recipients of e-mail. */
   from?: string | undefined
   to?: readonly string[] | undefined
-  /** Alerts below this severity are not sent. */
-  minimum: Severity
-  match?: Match | undefined
   /** The interval between reminders for a critical alert. 0 disables reminders. */
   remindMinutes?: number | undefined
   /** Base of the links in notifications. */

@@ -2,8 +2,10 @@ import { join } from 'node:path'
 import type { AlertRecord } from '../records.ts'
 import { hashOf } from '../rules/hash.ts'
 import type { ReceiverTrouble } from '../rules/view.ts'
+import type { AudienceOf } from './audiences.ts'
 import { Outbox, type OutboxWorld } from './outbox.ts'
 import type { Receiver } from './receiver.ts'
+import { isSelective, reaches } from './routing.ts'
 
 /** All receivers of alerts. The list may change at any time. */
 export class Receivers {
@@ -12,6 +14,7 @@ export class Receivers {
   readonly #newOutbox: (named: Named) => Outbox
   /** The outboxes, keyed by the receiver's settings and its position in the list. */
   readonly #outboxes = new Map<string, Outbox>()
+  #named: readonly Named[] = []
   /** Ids of the notifications that the other monitor of a pair delivers. */
   #ceded: ReadonlySet<string> = new Set()
 
@@ -24,12 +27,20 @@ export class Receivers {
     this.#directory = directory
     this.#world = world
     this.#newOutbox = ({ receiver, name, file }) =>
-      new Outbox(receiver, { name, file, path: this.#pathOf(file) }, world, isSilenced, isAcknowledged)
+      new Outbox(
+        receiver,
+        { name, file, path: this.#pathOf(file) },
+        world,
+        isSilenced,
+        isAcknowledged,
+        () => this.#named,
+      )
   }
 
   /** Replaces the list. New receivers get the alerts that `firing` returns. */
   async use(receivers: readonly Receiver[], firing: () => readonly AlertRecord[]): Promise<void> {
-    const wanted = new Map(named(receivers).map(receiver => [JSON.stringify(receiver), receiver]))
+    this.#named = named(receivers)
+    const wanted = new Map(this.#named.map(receiver => [JSON.stringify(receiver), receiver]))
     const files = new Set([...wanted.values()].map(({ file }) => file))
     for (const [key, outbox] of this.#outboxes) {
       if (wanted.has(key)) continue
@@ -61,6 +72,15 @@ export class Receivers {
 
   #pathOf(file: string): string {
     return join(this.#directory, file)
+  }
+
+  /** Identifies each receiver by the file of its queue. */
+  readonly audienceOf: AudienceOf = alert =>
+    this.#named.filter(route => reaches(route, alert, this.#named)).map(({ file }) => file)
+
+  /** Whether the alerts of one incident can have different receivers. */
+  get areSelective(): boolean {
+    return this.#named.some(isSelective)
   }
 
   /** Resolves when the alerts are on disk. */

@@ -1,45 +1,56 @@
-import type { AlertRecord, Severity } from '../records.ts'
+/** Decides which receivers an alert reaches. Pure. */
+import { type AlertRecord, severityRanks } from '../records.ts'
 import { relationsOf } from '../rules/built-in.ts'
-import { anyTopic, type Sampled } from '../rules/relations.ts'
+import { subjectsOf } from '../rules/origin.ts'
+import type { Sampled } from '../rules/relations.ts'
+import { isMatch, type Match, type Matched } from './matching.ts'
 
-/**
- * Selects the alerts that are routed to a receiver. An alert must match every field that is set. In names,
- * `*` is a wildcard.
- */
-export interface Match {
-  topic?: readonly string[] | undefined
-  group?: readonly string[] | undefined
-  severity?: readonly Severity[] | undefined
+/** The settings with which a receiver chooses its alerts. */
+export interface Choice {
+  /** Alerts below this severity are not sent. */
+  minimum: AlertRecord['severity']
+  match?: Match | undefined
+  /** Whether it gets only the alerts that no other receiver asks for. */
+  fallback?: boolean | undefined
 }
 
-export function isRoutedTo({ topic, group, severity }: Match, alert: AlertRecord): boolean {
-  const { labels, topics = [] } = alert
-  const matches = (patterns: readonly string[] | undefined, names: readonly (string | undefined)[]) =>
-    patterns?.some(pattern => names.some(name => name !== undefined && isLike(name, pattern))) ?? true
+export interface Route {
+  receiver: Choice
+  /** Names the receiver in logs and alerts. */
+  name: string
+}
+
+type Routed = Matched & Pick<AlertRecord, 'severity'>
+
+/** Whether an alert reaches one of `all` receivers. A receiver gets no alerts about its own failures. */
+export function reaches(route: Route, alert: Routed, all: readonly Route[]): boolean {
+  const { minimum, match = {}, fallback } = route.receiver
   return (
-    matches(severity, [alert.severity]) &&
-    matches(group, [labels.group]) &&
-    (topics.includes(anyTopic) || matches(topic, [labels.topic, ...topics]))
+    severityRanks[alert.severity] >= severityRanks[minimum] &&
+    isMatch(match, alert) &&
+    subjectsOf(alert).receiver !== route.name &&
+    !(fallback && isClaimed(alert, all))
   )
 }
 
-function isLike(name: string, pattern: string): boolean {
-  const [first = '', ...parts] = pattern.split('*')
-  const last = parts.pop()
-  if (last === undefined) return name === first
-  let at = first.length
-  for (const part of parts) {
-    const found = name.indexOf(part, at)
-    if (found < 0) return false
-    at = found + part.length
-  }
-  return name.startsWith(first) && name.endsWith(last) && at <= name.length - last.length
+/**
+ * Whether a receiver has asked for an alert. The failure of a broker also reaches the teams whose topics it
+ * affects, but they cannot repair it, so it is not theirs.
+ */
+function isClaimed(alert: Routed, all: readonly Route[]): boolean {
+  const own = subjectsOf(alert).group === undefined ? { ...alert, topics: [] } : alert
+  return all.some(route => route.receiver.match && !route.receiver.fallback && reaches(route, own, all))
+}
+
+/** Whether a receiver gets only some alerts of a severity. */
+export function isSelective({ receiver: { match = {}, fallback } }: Route): boolean {
+  return fallback === true || Object.entries(match).some(([key, given]) => key !== 'severity' && given)
 }
 
 /** The topics that these alerts affect, although their labels do not name them. */
 export function topicsOf(alerts: readonly AlertRecord[], sampled: Sampled): string[] {
   const topics = alerts.flatMap(alert => {
-    const { group } = alert.labels
+    const { group } = subjectsOf(alert)
     const declared = relationsOf(alert).topics?.(sampled, alert.labels)
     return declared ?? (group === undefined ? [] : (sampled.groups?.[group]?.lagging ?? []))
   })

@@ -22,7 +22,7 @@ export class Secrets {
 
   /** `key` names the receiver in errors. */
   async receiver(
-    { form, minimum, from, to, match, remindMinutes, ...given }: ReceiverSettings,
+    { form, minimum, from, to, match, fallback, remindMinutes, ...given }: ReceiverSettings,
     key: string,
   ): Promise<Receiver> {
     const endpoint = await this.#endpoint(
@@ -36,6 +36,7 @@ export class Secrets {
       from,
       to,
       match,
+      fallback,
       remindMinutes,
       ...endpoint,
       secret: await this.#read(given.secret, `${key}.secret`),

@@ -2,11 +2,13 @@ import type { MonitorConfig } from '../config.ts'
 import type { AlertRecord } from '../records.ts'
 import { hashOf } from '../rules/hash.ts'
 import { resolutionOf } from '../rules/lifecycle.ts'
+import { programOrigin } from '../rules/origin.ts'
 import type { AlertSettings } from './alert-settings.ts'
 import { resolveEndpoints } from './notifier.ts'
 import type { OutboxWorld } from './outbox.ts'
 import { type Receiver, send } from './receiver.ts'
 import { named } from './receivers.ts'
+import { reaches } from './routing.ts'
 import { Secrets } from './secrets.ts'
 
 /**
@@ -42,6 +44,42 @@ export async function testReceivers(
   return {
     lines: [...results.map(({ line }) => line), ...problems.map(problem => `FAILED: ${problem}`)],
     isWorking: problems.length === 0 && results.every(({ isAccepted }) => isAccepted),
+  }
+}
+
+/**
+ * Says which receivers an alert would reach, and sends nothing. `given` has its name, and may have its severity and
+ * labels.
+ */
+export async function testRoutes(
+  config: MonitorConfig,
+  settings: AlertSettings,
+  disk: OutboxWorld['disk'],
+  { name: rule = '', severity: asked, ...labels }: Record<string, string>,
+): Promise<{ lines: string[]; isWorking: boolean }> {
+  const { receivers, problems } = await resolveEndpoints(config, settings, new Secrets(disk))
+  const declared = settings.rules.find(({ name }) => name === rule)
+  const severity = (asked as AlertRecord['severity'] | undefined) ?? declared?.severity ?? 'critical'
+  const origin = declared === undefined && { origin: programOrigin, severity }
+  const alert = { rule, severity, labels: { cluster: config.cluster, ...labels, ...origin } }
+  const routes = named(receivers)
+  const reached = routes.filter(route => reaches(route, alert, routes))
+  const lineOf = (route: (typeof routes)[number]) => {
+    const { form, match, fallback } = route.receiver
+    const terms = [form, ...(fallback ? ['fallback'] : []), ...(match ? [JSON.stringify(match)] : [])]
+    return `${route.name} (${terms.join(', ')}): ${reached.includes(route) ? 'reached' : 'not reached'}`
+  }
+  const subject =
+    declared === undefined
+      ? `${rule} is no active rule. As a program's ${severity} alert, it`
+      : `The ${severity} alert ${rule}`
+  return {
+    lines: [
+      `${subject} would reach ${reached.length} of ${routes.length} receivers. Nothing was sent.`,
+      ...routes.map(lineOf),
+      ...problems.map(problem => `FAILED: ${problem}`),
+    ],
+    isWorking: problems.length === 0 && reached.length > 0,
   }
 }
 

@@ -13,6 +13,7 @@ import { RemoteLog } from './log-files/remote-log.ts'
 import type { FollowedLog } from './log-sources.ts'
 import { TopicWatcher } from './log-topics/topic-watcher.ts'
 import { isAuditEntry } from './zookeeper/audit-event.ts'
+import type { EndedSessions } from './zookeeper/ended-sessions.ts'
 import { EnsembleVisitor } from './zookeeper/ensemble-visitor.ts'
 import { ServerScraper } from './zookeeper/server-scraper.ts'
 
@@ -62,7 +63,10 @@ export class Collector {
     config: MonitorConfig,
     world: CollectorWorld,
     events: CollectorEvents,
-    earlier: Pick<View, 'brokers' | 'groups'> & { positions: ReadonlyMap<string, Position> },
+    earlier: Pick<View, 'brokers' | 'groups'> & {
+      positions: ReadonlyMap<string, Position>
+      endsHandedThrough?: string | undefined
+    },
   ) {
     this.#config = config
     this.#world = world
@@ -70,10 +74,14 @@ export class Collector {
     this.#earlierPositions = new Map(earlier.positions)
     for (const source of world.logs.followed) this.#addWatcher(source)
     this.#kafka = config.bootstrapServers.length === 0 ? null : new KafkaSampler(config, world, earlier)
-    this.#visitor = new EnsembleVisitor(config, world)
+    this.#visitor = new EnsembleVisitor(config, world, earlier.endsHandedThrough)
     this.#topics = world.logs.topics.map(
       topic => new TopicWatcher(topic, this.#kafka!.cluster, earlier.positions),
     )
+  }
+
+  get endedSessions(): EndedSessions {
+    return this.#visitor.ends
   }
 
   /** The position up to which the rules have read each log. */

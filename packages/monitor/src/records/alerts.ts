@@ -9,7 +9,7 @@ export const severityRanks: Readonly<Record<Severity, number>> = { info: 0, warn
  * tombstone ends a silence early.
  *
  * The record key is an alert's fingerprint, a rule's name, or `maintenance` followed by the name of a server
- * or broker. The key `acknowledged <fingerprint>-<startsAt>` mutes only the reminders for that alert.
+ * or broker, or `match` followed by a query string such as `name=Consumer*&team=payments`. The key `acknowledged <fingerprint>-<startsAt>` mutes only the reminders for that alert.
  */
 export interface Silence {
   /** Milliseconds since the Unix epoch. */

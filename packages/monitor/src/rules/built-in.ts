@@ -1,5 +1,6 @@
 // The dashboard's pages import this module, so the rules must not depend on Node.js modules. The pages' build
 // removes the fields that find and explain alerts.
+
 import type { AlertRecord } from '../records.ts'
 import { anomalyRules } from './anomaly-rules.ts'
 import { groupRules } from './groups/group-rules.ts'
@@ -18,6 +19,7 @@ import { remoteStorageRules } from './kafka/remote-storage-rules.ts'
 import { logPatterns } from './logs/log-patterns.ts'
 import { logRules } from './logs/log-rules.ts'
 import { monitorRules } from './monitor-rules.ts'
+import { subjectsOf } from './origin.ts'
 import { type Relations, unrelated } from './relations.ts'
 import type { Rule } from './rule.ts'
 import { serviceRules } from './service-rules.ts'
@@ -57,7 +59,7 @@ export function concernsZooKeeper(
   { rule, labels }: Pick<AlertRecord, 'rule' | 'labels'>,
   servers: readonly string[],
 ): boolean {
-  if (ofZooKeeper.has(rule) || labels.service === 'zookeeper') return true
+  if (ofZooKeeper.has(rule) || subjectsOf({ labels }).service === 'zookeeper') return true
   return rule in logPatterns && servers.includes(labels.server ?? '')
 }
 

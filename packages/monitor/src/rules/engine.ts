@@ -11,11 +11,13 @@
  * - Time in which the monitor was not running does not count towards an alert's `forSeconds`.
  * - After a start or a suspension, no rule is evaluated until every source has been sampled again, or
  *   `warmUpMs` has passed.
- * - A firing alert stays open while its subject cannot be observed. For example, a broker's crash does not
- *   resolve the alert about its full disk.
+ * - A firing alert stays open while its subject cannot be observed, or its rule lacks data after a start.
+ *   For example, a broker's crash does not resolve the alert about its full disk.
  */
+
 import type { Activity } from '../records/activity.ts'
 import type { AlertRecord, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '../records.ts'
+import { concernsZooKeeper, relationsOf } from './built-in.ts'
 import { dictionary } from './dictionary.ts'
 import {
   alertsIn,
@@ -26,7 +28,8 @@ import {
   sinceOf,
   step,
 } from './lifecycle.ts'
-import { applyRaised, forgetExpired, isRaised, type RaisedRecord, rulesOfRaised } from './raised-alerts.ts'
+import { isRaised } from './origin.ts'
+import { applyRaised, forgetExpired, type RaisedRecord, rulesOfRaised } from './raised-alerts.ts'
 import type { Rule } from './rule.ts'
 import { rules } from './rules.ts'
 import { isAftermath, recoveryMs, suspensionOf } from './suspension.ts'
@@ -63,7 +66,7 @@ export type Sample =
 
 /** After a pause, the rules wait at most this long for a sample of every source. */
 const warmUpMs = 10_000
-/** Adopted alerts stay open at least this long: enough to sample every consumer group. */
+/** The alerts of an earlier monitor stay open at least this long: enough to sample every group, log and setting. */
 const adoptedMs = 30_000
 
 /** Applies the rules to samples, and returns the transitions of alerts. */
@@ -72,7 +75,7 @@ export class RuleEngine {
   rules: readonly Rule[] = rules
   readonly state: EngineState
   #adoptedUntilMs = 0
-  #hasStarted = false
+  #startedMs: number | null = null
   #counting: { of: readonly Rule[]; rules: CountingRules } | null = null
 
   constructor(cluster: string, servers: readonly string[], saved: EngineState | null = null) {
@@ -124,8 +127,8 @@ export class RuleEngine {
     for (const alert of Object.values(open))
       if (alert.state === 'pending') alert.sinceMs = sinceOf(alert) + pauseMs
     for (const absence of Object.values(view.presence.away)) absence.sinceMs += pauseMs
-    if (this.#hasStarted) view.suspension = suspensionOf(view.nowMs, now.nowMs)
-    this.#hasStarted = true
+    if (this.#startedMs !== null) view.suspension = suspensionOf(view.nowMs, now.nowMs)
+    else this.#startedMs = now.nowMs
     this.advance(now)
     view.wokeMs = now.nowMs
   }
@@ -171,7 +174,7 @@ export class RuleEngine {
     const { view } = this.state
     const names = [...rules, ...this.rules, { name: 'TestAlert' }].map(({ name }) => name.toLowerCase())
     const taken = new Set(names)
-    forgetExpired(view)
+    forgetExpired(view, this.state.open)
     return records.filter(record => !applyRaised(view.raised, record, view, taken))
   }
 
@@ -187,12 +190,26 @@ export class RuleEngine {
     if (!isWarm && view.nowMs - view.wokeMs < warmUpMs) return null
     if (Object.values(open).some(({ rule, state }) => rule === 'TopicWritesFail' && state === 'firing'))
       view.topicFailureMs = view.nowMs
-    forgetExpired(view)
+    forgetExpired(view, open)
     const found = this.#allRules.map(rule => ({ rule, findings: rule.find(view, rule.thresholds) }))
-    const isUnknown = (alert: OpenAlert) => view.nowMs < this.#adoptedUntilMs || isUnobservable(view, alert)
+    const isUnknown = (alert: OpenAlert) =>
+      view.nowMs < this.#adoptedUntilMs || this.#awaitsData(alert) || isUnobservable(view, alert)
     // Just after the monitor resumes from a suspension, such as a VM pause, alerts stay pending for an extra
     // `recoveryMs`. The delay does not accumulate, so an alert still fires if suspensions repeat.
     return step(open, found, view, isUnknown, isAftermath(view.suspension, view.nowMs) ? recoveryMs : 0)
+  }
+
+  /**
+   * Whether an alert of the previous run lacks data that the monitor has yet to collect again. One probe is enough to
+   * judge a failed process, or the state of the ensemble.
+   */
+  #awaitsData(alert: OpenAlert): boolean {
+    const startedMs = this.#startedMs ?? 0
+    if (sinceOf(alert) > startedMs || this.state.view.nowMs >= startedMs + adoptedMs || isRaised(alert))
+      return false
+    const { role, isLasting, impact } = relationsOf(alert)
+    const isStateOfEnsemble = concernsZooKeeper(alert, []) && (isLasting || impact?.kind === 'outage')
+    return role !== 'down' && !isStateOfEnsemble
   }
 }
 

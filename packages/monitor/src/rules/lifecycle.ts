@@ -42,6 +42,10 @@ export type OpenAlerts = Dictionary<OpenAlert>
 /** Replaces a rule that was disabled while its alert was open. */
 const retired = { severity: 'info', advice: '' } as const
 
+export function fingerprintOf(rule: string, labels: Record<string, string>): string {
+  return hashOf(`${rule} ${JSON.stringify(Object.entries(labels).sort())}`)
+}
+
 export function sinceOf({ sinceMs, startsAt }: OpenAlert): number {
   return sinceMs ?? startsAt
 }
@@ -74,7 +78,7 @@ export function step(
       facts = {},
     } of findings) {
       const labels = { cluster, ...own }
-      const fingerprint = hashOf(`${rule.name} ${JSON.stringify(Object.entries(labels).sort())}`)
+      const fingerprint = fingerprintOf(rule.name, labels)
       if (isExcused && open[fingerprint]?.state !== 'firing') continue
       seen.add(fingerprint)
       const isNew = !(fingerprint in open)

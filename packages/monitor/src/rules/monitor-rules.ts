@@ -38,16 +38,20 @@ export const monitorRules: readonly Rule[] = [
     name: 'PublishingStalled',
     when: 'the brokers have not acknowledged a sample from the monitor for `seconds` seconds',
     severity: 'warning',
+    // The monitor's topics do not exist at the moment at which the first broker appears.
+    forSeconds: 15,
     thresholds: { seconds: 60 },
     causes: ['kafka', 'zookeeper'],
     impact: null,
     silencedBy: 'nothing',
     advice:
       "Alerts still work, but the monitor's topics and the charts are out of date. The monitor buffers 32 MiB of samples and catches up when the brokers accept writes again. Check the brokers, and the monitor's ACLs.",
-    find: ({ own: { publishing } }, { seconds }) =>
-      publishing === null || publishing.stalledMs < seconds * 1000
-        ? []
-        : [{ summary: `The monitor cannot write to its topics: ${publishing.reason}` }],
+    find: ({ own: { publishing }, brokers }, { seconds }) => {
+      if (publishing === null || publishing.stalledMs < seconds * 1000) return []
+      // BrokersUnreachable reports a cluster that has no broker yet.
+      const isExcused = brokers?.brokers.length === 0
+      return [{ summary: `The monitor cannot write to its topics: ${publishing.reason}`, isExcused }]
+    },
   }),
   rule({
     name: 'MonitorDegraded',

@@ -13,7 +13,8 @@
  * - A planned restart only delays alerts. A process that is still down after the grace period is reported.
  * - A logged shutdown excuses a single downtime. The shutdown is forgotten when the process is back, so that
  *   a later crash is not mistaken for another restart.
- * - The full grace period applies only while no other process of the same kind is down.
+ * - The full grace period applies only while no other process of the same kind is down, or to a server that has
+ *   never been up.
  * - A restarted broker that is registered again keeps the full grace period, even if the monitor cannot reach
  *   it yet. A pod comes back with a new IP address, and DNS may still return the old address.
  * - A registration counts only if it is current. Without a working controller, the other brokers list a
@@ -34,6 +35,8 @@ interface Absence {
    * only broker, and the monitor has no log that could show its start.
    */
   isStarting?: boolean
+  /** Set if no monitor has ever reached the server. At a first installation, it may not even exist yet. */
+  isUnseen?: boolean
   /** Whether this broker had a current registration in the latest sample. */
   isRegistered?: boolean
 }
@@ -130,6 +133,7 @@ export function followServer(
       sinceMs: ts,
       isRestart: isRestart && !(isFirst && !isAnnounced),
       isStarting: isFirst,
+      isUnseen: before === undefined,
     }
     return
   }
@@ -232,7 +236,7 @@ interface Present {
 export function isRestarting({ presence, nowMs, expected }: Present, name: string, seconds: number): boolean {
   const absence = presence.away[name]
   if (absence === undefined || !isPlanned(absence)) return false
-  if (isOnlyUnreachable(absence)) return nowMs - absence.sinceMs < seconds * 1000
+  if (absence.isUnseen || isOnlyUnreachable(absence)) return nowMs - absence.sinceMs < seconds * 1000
   const isPeer = (other: string) => other !== name && expected.includes(other) === expected.includes(name)
   const isAlone = !Object.entries(presence.away).some(
     ([other, away]) => isPeer(other) && !isOnlyUnreachable(away),

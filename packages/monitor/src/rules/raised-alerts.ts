@@ -9,7 +9,8 @@
  * - The number of alerts and the size of each are bounded.
  */
 import type { RaisedAlert } from '@vivarium/kafka-client/monitoring'
-import type { Moment } from './lifecycle.ts'
+import { fingerprintOf, type Moment, type OpenAlerts } from './lifecycle.ts'
+import { isRaised, programOrigin } from './origin.ts'
 import type { Raised, RaisedAlerts } from './raised-state.ts'
 import { unrelated } from './relations.ts'
 import { type Finding, type Rule, rule } from './rule.ts'
@@ -31,11 +32,8 @@ const maxLabelLength = 250
 const outageMs = 10_000
 /** Programs get this long to renew their alerts after an outage. */
 const renewalMs = 60_000
-const origin = 'program'
-
-export function isRaised({ labels }: { labels: Record<string, string> }): boolean {
-  return labels.origin === origin
-}
+const expiry =
+  'Its program has stopped renewing this alert. The condition may persist, or the program may be down.'
 
 /** Applies a record. `takenNames` are in lower case. Returns false if the record's alert had already expired. */
 export function applyRaised(
@@ -95,10 +93,17 @@ function plain(text: string, maxLength: number): string {
 }
 
 /** No program can renew its alert while the brokers accept no writes, so none expires then, or just afterwards. */
-export function forgetExpired({ raised: { alerts }, own, nowMs }: View): void {
+export function forgetExpired({ raised: { alerts }, own, nowMs, cluster }: View, open: OpenAlerts): void {
   if ((own.publishing?.stalledMs ?? 0) > outageMs)
     for (const alert of Object.values(alerts)) alert.untilMs = Math.max(alert.untilMs, nowMs + renewalMs)
-  for (const [key, { untilMs }] of Object.entries(alerts)) if (untilMs <= nowMs) delete alerts[key]
+  for (const [key, raised] of Object.entries(alerts)) {
+    if (raised.untilMs > nowMs) continue
+    delete alerts[key]
+    // Receivers get the status `resolved`, so only the text can tell them that nothing is known to be repaired.
+    const alert = open[fingerprintOf(raised.name, { cluster, ...findingOf(raised).labels })]
+    if (alert !== undefined)
+      Object.assign(alert, { summary: `Expired: ${raised.summary}`, notes: { expiry } })
+  }
 }
 
 /** Returns a rule for each name that is raised now, or that still has one of the `open` alerts. */
@@ -114,7 +119,7 @@ export function rulesOfRaised(
       name,
       when: 'a program raises it',
       severity: 'critical',
-      advice: 'A program has raised this alert. It resolves when that program stops renewing it.',
+      advice: 'A program has raised this alert. It expires if that program stops renewing it.',
       find: () => byName.get(name)?.map(findingOf) ?? [],
     }),
   )
@@ -122,5 +127,5 @@ export function rulesOfRaised(
 
 /** As in Prometheus, the severity is a label, so an alert that gets worse notifies again. */
 function findingOf({ labels, severity, summary }: Raised): Finding {
-  return { labels: { ...labels, severity, origin }, summary, maxSeverity: severity }
+  return { labels: { ...labels, severity, origin: programOrigin }, summary, maxSeverity: severity }
 }

@@ -24,7 +24,7 @@ export interface Finding {
 
 /** The annotations that a finding adds to its alert. `advice` replaces the rule's advice. */
 export type Notes = {
-  [Name in 'advice' | 'detail' | 'change' | 'undo' | 'client' | 'path']?: string | undefined
+  [Name in 'advice' | 'detail' | 'change' | 'undo' | 'client' | 'path' | 'expiry']?: string | undefined
 }
 
 /** At this usage and above, a disk counts as full. */

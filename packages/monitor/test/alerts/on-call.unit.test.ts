@@ -8,8 +8,8 @@ import { withLink } from '../../src/alerts/annotate.ts'
 import { bodyFor, mailFor } from '../../src/alerts/forms.ts'
 import { acknowledgementKey, diagnose, outageOf } from '../../src/alerts/impact.ts'
 import { Incidents } from '../../src/alerts/incidents.ts'
+import { isMatch } from '../../src/alerts/matching.ts'
 import { Notifier } from '../../src/alerts/notifier.ts'
-import { isRoutedTo } from '../../src/alerts/routing.ts'
 import type { MonitorConfig } from '../../src/config.ts'
 import { dashboardRequests } from '../../src/dashboard-requests.ts'
 import { Journal, type JournalPage } from '../../src/journal.ts'
@@ -101,7 +101,7 @@ test('high latency during a failover is not reported as an impact until its aler
 test('alerts are routed by topic, group and severity', () => {
   const routed = (match: unknown, one: AlertRecord) => {
     const text = JSON.stringify({ receivers: [{ url: 'http://example.org', match }] })
-    return isRoutedTo(parseAlertSettings(text, 'alerts.json').receivers[0]!.match!, one)
+    return isMatch(parseAlertSettings(text, 'alerts.json').receivers[0]!.match!, one)
   }
   const outage = twoBrokersDown()[0]!
   const stuck = about('ConsumerStuck', 1, { group: 'shop.billing' })

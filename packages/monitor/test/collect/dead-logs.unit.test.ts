@@ -41,6 +41,15 @@ test('no alert fires for a logged restart, an idle day, or a period in which the
   assert.ok(!story.alerts.some(({ rule }) => rule === 'LogSilent'))
 })
 
+test('no alert fires if a server has logged its election some seconds before it serves', () => {
+  const { play, silent } = storyOf()
+  play(5, { metrics: { 'server-2': refused } })
+  play(1, { metrics: { 'server-2': { role: 'looking' } }, logs: [line] })
+  play(5, { metrics: { 'server-2': { role: 'looking' } } })
+  play(120, {}, 10)
+  assert.deepEqual(silent(), [])
+})
+
 test('a log file last written before its server started is reported, even if the monitor did not see that start', () => {
   for (const [ageHours, count] of [
     [30, 1],

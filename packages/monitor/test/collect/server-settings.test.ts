@@ -12,6 +12,7 @@ test('the members of an ensemble report their tickTime and voters', async () => 
     const settings = await reader.of(parseConnectString(address).hosts[0]!)
     assert.deepEqual(settings?.voters, [1, 2, 3])
     assert.ok(settings.tickTime > 0)
+    assert.match(`${settings.dataDir} ${settings.dataLogDir}`, /version-2 .*version-2$/)
   }
 })
 

@@ -197,6 +197,22 @@ test('the same samples give the same transitions, even if the engine is saved an
   assert.deepEqual(ids(true), ids(false))
 })
 
+test('a restarted monitor keeps an alert until it has collected its data again, and then ends it', () => {
+  const scene = { brokers: { underMinIsr: { count: 1, names: ['orders-0'] } } }
+  const before = new Story()
+  before.play(20, scene)
+  const restarted = () => new Story(JSON.parse(JSON.stringify(before.engine.state)))
+  const [lasting, over] = [restarted(), restarted()]
+  lasting.play(20)
+  lasting.play(60, scene)
+  assert.deepEqual(lasting.alerts, [])
+  over.play(35)
+  assert.deepEqual(
+    over.alerts.map(({ rule, state }) => `${rule} ${state}`),
+    ['UnderMinIsr resolved'],
+  )
+})
+
 test('after a pause of the monitor, only a source that stays silent is reported', () => {
   const story = new Story()
   story.play(60)

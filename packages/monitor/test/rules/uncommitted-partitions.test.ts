@@ -5,6 +5,7 @@ import {
   consumerProtocolAssignment,
   consumerProtocolSubscription,
   encodeStored,
+  fetch,
   joinGroup,
   syncGroup,
 } from '@vivarium/kafka-protocol'
@@ -14,12 +15,18 @@ import { GroupScraper } from '../../src/collect/kafka/group-scraper.ts'
 import type { GroupRecord } from '../../src/records.ts'
 
 /** Joins as a member that reads nothing, and never looks for new partitions. */
-async function join(cluster: Cluster, groupId: string, assignor: string, partitions: number[]) {
+async function join(
+  cluster: Cluster,
+  groupId: string,
+  assignor: string,
+  partitions: number[],
+  sessionTimeoutMs = 120_000,
+) {
   const [broker] = cluster.brokers.keys()
   const metadata = encodeStored(consumerProtocolSubscription, 0, { topics: ['orders'] })
   const request = {
     groupId,
-    sessionTimeoutMs: 120_000,
+    sessionTimeoutMs,
     rebalanceTimeoutMs: 1_000,
     memberId: '',
     protocolType: 'consumer',
@@ -79,4 +86,36 @@ test('records in a partition without a committed offset count as lag only if the
     unaware: ['stuck', 907, 0],
     assigned: ['stuck', 7, 900],
   })
+})
+
+test('a group that has stopped fetching before its first commit is stuck, and one that fetches on is not', async () => {
+  await using servers = await startCluster()
+  const connect = (clientId: string) => new Cluster({ bootstrapServers: servers.bootstrapServers, clientId })
+  await using cluster = connect('monitor')
+  await using hangs = connect('hangs')
+  await using works = connect('works')
+  await using producer = new Producer(cluster)
+  await new Admin(cluster).createTopics([{ name: 'orders', partitions: 1, replicationFactor: 1 }])
+  await producer.send(Array.from({ length: 9 }, () => ({ topic: 'orders', value: 'x' })))
+  const fetchWith = (client: Cluster) => client.any(fetch, { maxWaitMs: 0, minBytes: 0, topics: [] })
+  for (const [groupId, client] of Object.entries({ hangs, works })) {
+    await client.refresh(['orders'])
+    // This also waits until the group has a coordinator.
+    assert.deepEqual(await new Admin(client).listConsumerGroupOffsets(groupId), [])
+    await fetchWith(client)
+    await join(client, groupId, 'range', [0], 1_000_000)
+  }
+  await servers.elapse(70_000)
+  await fetchWith(works)
+  let aheadMs = 0
+  const clock = { ...nodeClock, monotonicMs: () => nodeClock.monotonicMs() + aheadMs }
+  const scraper = new GroupScraper('here', cluster, clock, {})
+  const verdicts = async () => {
+    const { groups } = await scraper.scrape()
+    return Object.fromEntries(groups.map(({ group, verdict, lag }) => [group, [verdict, lag]]))
+  }
+  for (; aheadMs < 15 * 60_000; aheadMs += 5 * 60_000) await verdicts()
+  assert.deepEqual(await verdicts(), { hangs: ['stuck', 9], works: ['keeping-up', 0] })
+  await fetchWith(hangs)
+  assert.equal((await verdicts()).hangs![1], 0)
 })

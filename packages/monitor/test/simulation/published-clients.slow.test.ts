@@ -33,6 +33,39 @@ for (const probesWrites of [true, false])
     assert.ok(requestsPerSecond > 7 && requestsPerSecond < 14, `${requestsPerSecond} requests/s`)
   })
 
+test('each session that ends is published once, with its address, also across a restart of the monitor', async () => {
+  const site = new MonitoredSite(2, { isPaired: false })
+  await site.start()
+  await site.world.pass(10_000)
+  const { clock, network } = site.world.machine(address).start()
+  const sessions = [...site.servers, ...site.servers].map(
+    ({ host }) =>
+      new ZooKeeper({ connect: `${host}:2181`, clock, network, logger: false, sessionTimeoutMs: 6_000 }),
+  )
+  const creations = sessions.map((zk, index) => zk.create(`/member-${index}`, null, { mode: 'ephemeral' }))
+  await site.during('the znodes are created', Promise.all(creations))
+  await site.during('a session is closed', sessions[0]!.close())
+  site.world.partition(
+    [address],
+    site.servers.map(({ host }) => host),
+    false,
+  )
+  await site.world.pass(60_000)
+  site.monitor.stop()
+  await site.world.pass(5_000)
+  site.monitor.boot()
+  await site.world.pass(60_000)
+
+  const reading = readTopics(site.client('10.0.9.1'), [{ topic: zookeeperClients }], { untilEnd: true })
+  const records = await site.during('the samples are read', collected(reading))
+  const ends = records.flatMap(({ key, value }) =>
+    value!.endedSessions!.map(
+      ({ isExpired, timeoutMs, ephemerals }) => `${key} ${isExpired} ${timeoutMs} ${ephemerals}`,
+    ),
+  )
+  assert.deepEqual(ends.sort(), [`${address} false 6000 1`, ...Array(5).fill(`${address} true 6000 1`)])
+})
+
 test('the topic can be read before the first sample', async () => {
   const site = new MonitoredSite(2, { isPaired: false })
   await site.start()
@@ -44,6 +77,6 @@ test('the topic can be read before the first sample', async () => {
 test('a sample has only the busiest clients', () => {
   const idle = { connections: 1, bytes: 0, errors: 0, watches: 0, ephemerals: 0, path: null }
   const clients = Array.from({ length: 500 }, (_, requests) => ({ ...idle, client: `${requests}`, requests }))
-  const records = clientRecordsOf({ ...noActivity, clients }, 'c', 0)
+  const records = clientRecordsOf({ ...noActivity, clients }, null, 'c', 0)
   assert.deepEqual([records.length, records.at(-1)!.client], [100, '400'])
 })

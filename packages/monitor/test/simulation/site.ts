@@ -63,6 +63,7 @@ export class MonitoredSite {
       discovers = false,
       probesWrites = true,
       brokerSettings = {},
+      restartSeconds = undefined as number | undefined,
       age = undefined as Age | undefined,
     } = {},
   ) {
@@ -83,7 +84,7 @@ export class MonitoredSite {
     for (const member of this.members) member.servesLog = isRemote
     const hosts = isPaired ? ['10.0.5.1', '10.0.5.2'] : ['10.0.5.1']
     const addresses = hosts.map(host => `${host}:9183`)
-    const config = this.#configure(chance.happens(0.25), hasLogs)
+    const config = { ...this.#configure(chance.happens(0.25), hasLogs), restartSeconds }
     if (discovers) {
       config.brokers = []
       config.otherBrokers = { logAddress: '{host}:9181', metrics: 'http://{host}/metrics' }

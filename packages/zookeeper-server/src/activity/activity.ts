@@ -3,7 +3,8 @@
  *
  * The report is the data of the virtual znode `/zookeeper/activity`, so every ZooKeeper client can read it, it
  * is protected by the client port's authentication, and Apache's servers simply answer that it does not exist.
- * `/zookeeper/activity/0x…` has only the session with that id. A client may store a real znode at either path,
+ * `/zookeeper/activity/0x…` has only the session with that id, and `/zookeeper/activity/ends-after-0x…` the sessions
+ * that have ended after that zxid. A client may store a real znode at any of these paths,
  * as on Apache's servers. A reader gets past that znode by appending `/virtual-` and a random word.
  *
  * Invariants:
@@ -29,7 +30,7 @@ import { creations, largeBytes, ownComponents, sizeOf, Traffic } from './traffic
 import { type Reader, Visibility } from './visibility.ts'
 
 export const reportPath = '/zookeeper/activity'
-const activityPath = new RegExp(`^${reportPath}(?:/0x([\\da-f]{1,16}))?(?:/virtual-[\\w-]+)?$`)
+const activityPath = new RegExp(`^${reportPath}(?:/(ends-after-)?0x([\\da-f]{1,16}))?(?:/virtual-[\\w-]+)?$`)
 const keptMs = 60 * 60_000
 const cachedMs = 250
 const baselineStepMs = 5 * 60_000
@@ -84,6 +85,12 @@ export class Activity {
     this.#creators = new Creators(tree)
   }
 
+  /** Takes note of a session's address and user. Call it again after each login. */
+  connected(connection: Omit<Connection, keyof Watcher>): void {
+    const { sessionId, host: client } = connection
+    this.ends.connected(sessionId, { client, user: userOf(connection), connectedAtMs: this.#clock.wallMs() })
+  }
+
   /** Takes note of the znodes that a client's write has created. */
   applied(client: string, code: number, { err, path, node, stat, parts }: Applied): void {
     if (err !== errorCode.OK) return
@@ -117,7 +124,12 @@ export class Activity {
     if (!['/', '/zookeeper'].every(above => reader.mayRead(tree.nodes.get(above)!.acl))) return 'denied'
     this.#noteReader(reader.sessionId)
     const visible = new Visibility(tree, reader)
-    const id = found[1] === undefined ? null : BigInt.asIntN(64, BigInt(`0x${found[1]}`))
+    const [, asksForEnds, number] = found
+    const id = number === undefined ? null : BigInt.asIntN(64, BigInt(`0x${number}`))
+    if (asksForEnds) {
+      const page = this.ends.history.pageAfter(id!, tree.lastProcessedZxid, userOf(reader) !== null)
+      return Buffer.from(JSON.stringify(page))
+    }
     const report = id === null ? this.#report(visible) : { sessions: this.#sessionWith(id, visible) }
     const rounded = (_: string, value: unknown) =>
       typeof value === 'number' ? Math.round(value * 10) / 10 : value

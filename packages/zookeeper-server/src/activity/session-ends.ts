@@ -2,6 +2,7 @@ import { Fifo } from '@vivarium/platform'
 import { keepNewest } from '@vivarium/platform/internal/base'
 import { type Acl, parentOf, type TxnHeader } from '@vivarium/zookeeper-protocol'
 import type { Database } from '../storage/database.ts'
+import { EndHistory, type Origin } from './end-history.ts'
 
 export interface SessionEnd {
   id: bigint
@@ -45,9 +46,10 @@ const maxSearched = 10_000
 
 /** Remembers the latest sessions that have expired, or have taken ephemeral znodes with them. */
 export class SessionEnds {
+  readonly history = new EndHistory()
   readonly #database: Database
   /** The client of each session that is or was connected to this server. */
-  readonly #clients = new Map<bigint, string>()
+  readonly #clients = new Map<bigint, Origin>()
   /** Sessions that have expired with znodes have their own list, so that no other ends push them out. */
   readonly #losses = new Set<SessionEnd>()
   readonly #expired = new Set<SessionEnd>()
@@ -63,29 +65,32 @@ export class SessionEnds {
   }
 
   lastClientOf(sessionId: bigint): string | null {
-    return this.#clients.get(sessionId) ?? null
+    return this.#clients.get(sessionId)?.client ?? null
   }
 
-  connected(sessionId: bigint, client: string): void {
-    this.#clients.set(sessionId, client)
+  connected(sessionId: bigint, origin: Origin): void {
+    this.#clients.set(sessionId, origin)
     keepNewest(this.#clients, maxClients)
   }
 
   /** Call before a closeSession transaction is applied. */
   ending({ clientId: id, cxid, zxid, time }: TxnHeader, atMs: number): void {
     const { tree, sessions } = this.#database
-    const client = this.lastClientOf(id)
+    const origin = this.#clients.get(id) ?? null
     this.#clients.delete(id)
     const paths = tree.ephemeralsOf(id)
     // The leader's own request, unlike a client's, has no xid.
     const isExpired = cxid === 0
+    const timeoutMs = sessions.get(id) ?? 0
+    const endedAtMs = Number(time)
+    // A client's own close can race with the expiry, and the second of these transactions ends nothing.
+    if (timeoutMs > 0)
+      this.history.add({ zxid, endedAtMs, isExpired, timeoutMs, ephemerals: paths.size, origin })
     if (!isExpired && paths.size === 0) return
     const [path = null] = paths
-    const timeoutMs = sessions.get(id) ?? 0
     const siblings = this.siblingsOf(path)
     const list = !isExpired ? this.#closed : paths.size > 0 ? this.#losses : this.#expired
     const { acl = [], ctimeMs = 0 } = (path === null ? undefined : tree.nodes.get(path)) ?? {}
-    const endedAtMs = Number(time)
     if (!isExpired) this.withdrawing({ path: path!, ctimeMs }, endedAtMs)
     const lastHeardMs = endedAtMs - timeoutMs
     // Instances that were started together are peers. A successor is nearer to the znode's end than to its start.
@@ -93,7 +98,7 @@ export class SessionEnds {
     list.add({
       id,
       zxid,
-      client,
+      client: origin?.client ?? null,
       isExpired,
       timeoutMs,
       ephemerals: paths.size,

@@ -31,6 +31,8 @@ interface AuthenticatingClient {
   identities: Id[]
   readonly remoteText: string
   readonly hasSession: boolean
+  /** Called when `identities` has grown. */
+  authenticated(): void
   /** Called when `isBusy` has become false. */
   proceed(): void
   closeAfterFlush(): void
@@ -136,6 +138,7 @@ export class Authentication {
     const { identities } = this.#client
     const isKnown = (id: Id) => identities.some(known => known.scheme === id.scheme && known.id === id.id)
     this.#client.identities = [...identities, ...proved.filter(id => !isKnown(id))]
+    this.#client.authenticated()
     this.isMissing = this.#isMissing()
   }
 

@@ -1,5 +1,5 @@
 import { apis, describeProducerTraffic } from '@vivarium/kafka-protocol'
-import { rebalance, skipDamaged } from '@vivarium/kafka-protocol/internal'
+import { describeFetchTimes, rebalance, skipDamaged } from '@vivarium/kafka-protocol/internal'
 import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
 import { metadataOf } from '../../kafka-tools/cluster.ts'
 import { tool } from '../../tool/tool.ts'
@@ -34,7 +34,8 @@ export const run = tool(spec, async (options, io, out) => {
       const versions = new Map((await cluster.connection(nodeId)).versions)
       // Hide the APIs that only Vivarium has. Brokers do not announce these APIs to Apache's tool, and our
       // output must match that tool's output.
-      for (const { key } of [describeProducerTraffic, rebalance, skipDamaged]) versions.delete(key)
+      for (const { key } of [describeProducerTraffic, describeFetchTimes, rebalance, skipDamaged])
+        versions.delete(key)
       const keys = new Set([...apis.keys(), ...versions.keys()])
       const lines = [...keys].sort((a, b) => a - b).map(key => `\t${line(key, versions.get(key))}`)
       const requests = Object.fromEntries(

@@ -34,6 +34,8 @@ export function episodesOf(
     // The change that caused an alert may have become known after the alert fired.
     const { change, undo } = records.findLast(record => record.annotations.change)?.annotations ?? {}
     if (change !== undefined) alert = { ...alert, annotations: { ...alert.annotations, change, undo } }
+    const { expiry } = records.find(record => record.endsAt !== null)?.annotations ?? {}
+    if (expiry !== undefined) alert = { ...alert, annotations: { ...alert.annotations, expiry } }
     const countIn = partitionCounts.get(alert.rule)
     if (countIn !== undefined) {
       // An outage can spread to more partitions without a new alert record. Take the peak partition count

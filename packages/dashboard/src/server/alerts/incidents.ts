@@ -1,5 +1,5 @@
 import type { AlertRecord } from '@vivarium/monitor'
-import { episodeOf, factsOf } from '@vivarium/monitor/internal'
+import { episodeOf, factsOf, subjectsOf } from '@vivarium/monitor/internal'
 import type { Clock } from '@vivarium/platform'
 import { within } from '@vivarium/platform/internal/base'
 import type { Incident, IncidentStatus, TimelineEvent } from '../../api/incidents.ts'
@@ -90,7 +90,7 @@ export class Incidents {
     const nowMs = Date.now()
     const startsAt = Math.min(...causes.map(cause => cause.startsAt))
     // Alerts about consumer groups take minutes to detect a problem, so their time range starts earlier.
-    const from = startsAt - (alert.labels.group === undefined ? 3 : 12) * minuteMs
+    const from = startsAt - (subjectsOf(alert).group === undefined ? 3 : 12) * minuteMs
     const endMs = present === null ? (endsAt ?? alert.startsAt + assumedMs) + minuteMs : nowMs
     const range = { from, to: Math.max(startsAt, Math.min(endMs, nowMs, from + maxRangeMs)) }
     const [changes, entries] = await Promise.all([

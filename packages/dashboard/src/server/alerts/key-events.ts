@@ -1,5 +1,5 @@
 // Pure functions that select the most important events of an incident.
-import { episodeOf, factsOf, impactOf, isLasting, isOutage } from '@vivarium/monitor/internal'
+import { episodeOf, factsOf, impactOf, isLasting, isOutage, subjectsOf } from '@vivarium/monitor/internal'
 import { failedIn } from '@vivarium/monitor/silencing'
 import type { ClusterEvent } from '../../api/history.ts'
 import type { LogEvent, TimelineEvent } from '../../api/incidents.ts'
@@ -51,7 +51,7 @@ export function keyEventsOf(
   )
   const isOfBlamedSetting = ({ ts, subject, setting }: ClusterEvent) =>
     blamed.some(change => change.subject === subject && change.setting === setting && change.ts <= ts)
-  const { group } = alert.labels
+  const { group } = subjectsOf(alert)
   const byImportance = [
     ...transitionsOf([status]),
     ...events.filter(isOfBlamedSetting),
@@ -71,7 +71,8 @@ export function keyEventsOf(
 
 /** Returns the topic that an alert is about, or else the topics of the partitions in its summary. */
 function topicsOf(alert: Episode['alert']): string[] {
-  return alert.labels.topic === undefined ? (factsOf(alert).topics ?? []) : [alert.labels.topic]
+  const { topic } = subjectsOf(alert)
+  return topic === undefined ? (factsOf(alert).topics ?? []) : [topic]
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { AlertRecord, LogRecord } from '@vivarium/monitor'
-import { factsOf, logPatterns, quotedError } from '@vivarium/monitor/internal'
+import { factsOf, logPatterns, quotedError, subjectsOf } from '@vivarium/monitor/internal'
 import type { ClusterEvent } from '../../api/history.ts'
 import type { LogEvent } from '../../api/incidents.ts'
 import { subjectOf } from '../history/events.ts'
@@ -93,7 +93,7 @@ export function evidenceFor(cause: AlertRecord, entries: readonly Remembered[]):
 /** Groups similar log entries per server, and returns an event for each group, most relevant first. */
 export function rankLogs(entries: readonly Remembered[], causes: readonly AlertRecord[]): LogEvent[] {
   const startsAt = Math.min(...causes.map(cause => cause.startsAt))
-  const subjects = causes.map(({ labels }) => labels.server ?? labels.broker)
+  const subjects = causes.map(subjectsOf).map(({ server, broker }) => server ?? broker)
   const patterns = wordings
     .filter(([rules]) => causes.some(({ rule }) => rules.test(rule)))
     .map(([, entry]) => entry)

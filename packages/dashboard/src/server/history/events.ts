@@ -1,5 +1,5 @@
 import type { AlertRecord, BrokerStatus, BrokersRecord, MetricsRecord } from '@vivarium/monitor'
-import { episodeOf, plainSummary } from '@vivarium/monitor/internal'
+import { episodeOf, plainSummary, subjectsOf } from '@vivarium/monitor/internal'
 import { failedIn } from '@vivarium/monitor/silencing'
 import type { ClusterEvent } from '../../api/history.ts'
 
@@ -44,8 +44,9 @@ interface Context {
 }
 
 /** Returns the server, broker, group or topic that an alert is about. */
-export function subjectOf({ labels }: Pick<AlertRecord, 'labels'>): string | undefined {
-  return labels.server ?? labels.broker ?? labels.group ?? labels.topic
+export function subjectOf(alert: Pick<AlertRecord, 'labels'>): string | undefined {
+  const { server, broker, group, topic } = subjectsOf(alert)
+  return server ?? broker ?? group ?? topic
 }
 
 export function alertEvents(transitions: readonly AlertRecord[]): ClusterEvent[] {
@@ -53,7 +54,7 @@ export function alertEvents(transitions: readonly AlertRecord[]): ClusterEvent[]
     .filter(({ state }) => state === 'firing' || state === 'resolved')
     .map(alert => ({
       ts: alert.ts,
-      kind: alert.state === 'firing' ? 'alert' : 'resolved',
+      kind: alert.state === 'firing' ? 'alert' : alert.annotations.expiry ? 'expired' : 'resolved',
       text: `${alert.rule}: ${plainSummary(alert)}`,
       rule: alert.rule,
       subject: subjectOf(alert),

@@ -1,4 +1,4 @@
-import { episodeOf, plainSummary } from '@vivarium/monitor/internal'
+import { episodeOf, plainSummary, subjectsOf } from '@vivarium/monitor/internal'
 import { maxAlertChangesInRange, maxRecentAlertChanges } from '../../api/limits.ts'
 import type { Brief } from '../../api/live.ts'
 import { api, ask, useAnswer } from '../client.ts'
@@ -16,7 +16,9 @@ const newest = { from: '0', to: '0' }
 const changesEveryMs = 30_000
 
 /** Address of the log around the moment at which an alert began. */
-export function logOf({ labels, startsAt, firedAt }: Alert): string {
+export function logOf(alert: Alert): string {
+  const { startsAt, firedAt } = alert
+  const labels = subjectsOf(alert)
   const server = labels.server ?? labels.broker ?? labels.from
   const moment = between(startsAt - beforeMs, Math.max(startsAt, firedAt ?? 0) + afterMs)
   return href(['logs'], { ...(server !== undefined && { server }), order: 'time', ...moment })
@@ -85,7 +87,7 @@ export function AlertHistory() {
                 </td>
                 <td class="number soft">
                   {end !== undefined
-                    ? `for ${span(end.ts - alert.startsAt)}`
+                    ? `${end.annotations.expiry ? 'expired after' : 'for'} ${span(end.ts - alert.startsAt)}`
                     : reachesNow
                       ? 'still firing'
                       : 'lasted longer'}

@@ -9,6 +9,7 @@ import { LogText } from './log-text.tsx'
 const labels: Record<ClusterEvent['kind'], string> = {
   alert: 'Alert',
   resolved: 'Resolved',
+  expired: 'Expired',
   down: 'Down',
   restart: 'Up',
   election: 'Election',

@@ -1,10 +1,11 @@
-import { acknowledgedPrefix, episodeOf, plainSummary } from '@vivarium/monitor/internal'
+import { acknowledgedPrefix, episodeOf, plainSummary, subjectsOf } from '@vivarium/monitor/internal'
 import {
   failedIn,
   isSilencedBy,
   leftOutBy,
   maintenanceKey,
   notifiedDespite,
+  pairsIn,
   underMaintenance,
 } from '@vivarium/monitor/silencing'
 import { useState } from 'preact/hooks'
@@ -241,7 +242,7 @@ export function withCommands(advice: string) {
 
 /** Links to the log of the moment at which the alert began, and to the group that it is about. */
 export function Place({ alert }: { alert: Alert }) {
-  const { group } = alert.labels
+  const { group } = subjectsOf(alert)
   return (
     <>
       {' · '}
@@ -347,7 +348,10 @@ function SilenceRow({ silence: { key, until, note } }: { silence: Brief['silence
   const changes = useAlertChanges()
   const worked = underMaintenance(key)
   const alert = [...firing.value, ...changes].find(({ fingerprint }) => fingerprint === key)
-  const about = worked === null ? (alert?.annotations.summary ?? key) : `Maintenance on ${worked}`
+  const matched = pairsIn(key)
+    ?.map(pair => pair.join('='))
+    .join(', ')
+  const about = worked === null ? (alert?.annotations.summary ?? matched ?? key) : `Maintenance on ${worked}`
   return (
     <li>
       {about}{' '}

@@ -1,4 +1,4 @@
-import { plainSummary } from '@vivarium/monitor/internal'
+import { plainSummary, subjectsOf } from '@vivarium/monitor/internal'
 import { failedIn } from '@vivarium/monitor/silencing'
 import { useEffect, useRef } from 'preact/hooks'
 import type { Incident as Described, IncidentStatus } from '../../api/incidents.ts'
@@ -89,11 +89,15 @@ function Headline(status: IncidentStatus) {
   const { alert, impact, isOpen, endsAt, worst, recurrence } = status
   const { title, tone } = presentOf(status)
   const since = dateTime(alert.startsAt, nowMs.value)
+  const { expiry } = alert.annotations
   const ending =
-    endsAt === null ? 'No resolution is recorded' : `Resolved after ${span(endsAt - alert.startsAt)}`
-  const endState = endsAt === null ? 'unknown' : 'good'
+    endsAt === null
+      ? 'No resolution is recorded'
+      : `${expiry === undefined ? 'Resolved' : 'Expired'} after ${span(endsAt - alert.startsAt)}`
+  const endState = endsAt === null || expiry !== undefined ? 'unknown' : 'good'
   const about = (
     <>
+      {expiry === undefined ? null : <span class="worst">{expiry}</span>}
       {recurrence === undefined ? null : (
         <span class="worst">
           <b>The problem returned at {dateTime(recurrence.startsAt, nowMs.value)}.</b> The rest of this page
@@ -169,7 +173,7 @@ function Cause({
   status: IncidentStatus
   details: Described | null
 }) {
-  const { group } = causes[0]!.labels
+  const { group } = subjectsOf(causes[0]!)
   return (
     <section class="card cause" aria-labelledby="cause">
       <h2 id="cause">Cause</h2>
@@ -252,7 +256,7 @@ function NextRecords({ id }: { id: string }) {
 }
 
 function ChartsAbout({ cause }: { cause: IncidentStatus['alert'] }) {
-  const { group, server, broker, topic, connector, quota, principal } = cause.labels
+  const { group, server, broker, topic, connector, quota, principal } = subjectsOf(cause)
   if (group !== undefined) return <OfGroup id={group} />
   // Log-based alerts use the `server` label for brokers as well as for ZooKeeper servers.
   const isAboutKafka =

@@ -10,6 +10,7 @@ import { type Clock, parseAddress, Semaphore, sleep } from '@vivarium/platform'
 import { getOrInsert, reportIfBug, within } from '@vivarium/platform/internal/base'
 import type { ClientExperience } from '../../records/clients.ts'
 import type { BrokerStatus, BrokersRecord } from '../../records.ts'
+import { topicsOfPartitions } from '../../rules/facts.ts'
 import type { Moment } from '../../rules/lifecycle.ts'
 import { isSystemTopic } from '../../system-topics.ts'
 import { CertificateDates } from '../certificate-dates.ts'
@@ -186,6 +187,7 @@ export class BrokerScraper implements AsyncDisposable {
       stalled: this.#stalled.at(nowMs),
       silentTopics: trouble(this.#silent.map(name => ({ name }))),
     }
+    if (this.#cannotJudgeMinIsr(judged)) judged.underMinIsr = this.#last!.underMinIsr
     const {
       error: _,
       namesNoController: _namesNoController,
@@ -274,6 +276,19 @@ export class BrokerScraper implements AsyncDisposable {
       if (!(error instanceof KafkaError)) throw error
       return error.message
     }
+  }
+
+  /** After a start during an outage, the minimums may be unreadable for a while. The earlier finding holds until then. */
+  #cannotJudgeMinIsr({
+    underMinIsr,
+    underReplicated,
+  }: Pick<BrokersRecord, 'underMinIsr' | 'underReplicated'>): boolean {
+    const earlier = this.#last?.underMinIsr
+    if (earlier === undefined || underReplicated.count === 0 || underMinIsr.count >= earlier.count)
+      return false
+    const isUnread = (topic: string) =>
+      (this.#options.minIsrOf?.(topic) ?? this.#minIsr.of(topic)) === undefined
+    return topicsOfPartitions(earlier.names).some(topic => this.topics.has(topic) && isUnread(topic))
   }
 
   #minIsrOf(topic: string, factor: number): number {

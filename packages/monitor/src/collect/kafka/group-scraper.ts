@@ -19,6 +19,7 @@ import { queueSample } from '../../rules/groups/queue-progress.ts'
 import { type PageTls, type ReadPage, readPage } from '../read-page.ts'
 import { DeletedJobs, deletedJobsQuery } from './deleted-jobs.ts'
 import { type GroupOffsets, readGroups, readOffsets, subscribedTopics } from './group-offsets.ts'
+import { HungMembers } from './hung-members.ts'
 import { countsJobs, jobCounts, jobsQuery } from './job-counts.ts'
 import { lateRecordsIn } from './late-records.ts'
 import { OpenTransactions } from './open-transactions.ts'
@@ -83,6 +84,7 @@ export class GroupScraper {
   readonly #transactions: OpenTransactions
   readonly #deletedJobs = new DeletedJobs()
   readonly #retentionStarts = new RetentionStarts()
+  readonly #hungMembers: HungMembers
   readonly #tiered: TieredSizes
   /** The group with the oldest sample comes first. */
   readonly #watched = new Map<string, Watched>()
@@ -96,6 +98,7 @@ export class GroupScraper {
     this.#options = options
     this.#readable = new ReadableOffsets(cluster)
     this.#transactions = new OpenTransactions(cluster)
+    this.#hungMembers = new HungMembers(cluster)
     this.#tiered = new TieredSizes(cluster)
     for (const record of options.known ?? []) this.#watched.set(record.group, watch(record))
   }
@@ -123,6 +126,7 @@ export class GroupScraper {
       readOffsets(this.#cluster, all, 'latest'),
       groups.some(({ type }) => type === 'share') ? this.#countJobs() : null,
       this.#tiered.measure(all.filter(({ topic }) => this.#hasTieredSizeLimit(topic))),
+      this.#hungMembers.examine(groups),
     ])
     // Sample only groups whose end offsets are all known, because a partial lag would look smaller than it
     // is.
@@ -133,11 +137,21 @@ export class GroupScraper {
       const rows = groupLag(group, partitions, { starts, ends }, this.#watched.get(group.groupId)?.presumed)
       const presumed = presumedOf(group, rows, ends)
       const committed = new Map(group.committed.map(position => [partitionKey(position), position]))
+      const hung = new Set(this.#hungMembers.partitionsOf(group).map(partitionKey))
+      const unread = rows.filter(row => hung.has(partitionKey(row)))
       const positions: GroupPosition[] = [
+        ...unread.map(({ topic, partition }) => ({
+          topic,
+          partition,
+          offset: starts.get(partitionKey({ topic, partition }))!,
+        })),
         ...rows.flatMap(row => committed.get(partitionKey(row)) ?? []),
         ...presumed.map(({ topic, partition, offset }) => ({ topic, partition, offset })),
       ]
-      const unknown = rows.reduce((sum, row) => sum + (row.unknown ?? 0), 0)
+      const unknown = rows.reduce(
+        (sum, row) => sum + (hung.has(partitionKey(row)) ? 0 : (row.unknown ?? 0)),
+        0,
+      )
       const isKnown = positions.map(partitionKey).every(key => starts.has(key) && ends.has(key))
       return isKnown ? { group, unsubscribed, positions, presumed, unknown } : []
     })

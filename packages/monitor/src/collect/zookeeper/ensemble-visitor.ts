@@ -5,15 +5,17 @@
  * are visited at once when an alert may be near: when a probe waits, sessions expire, a quota is exceeded,
  * or a large reply is sent.
  */
-import { parseConnectString } from '@vivarium/zookeeper-client'
+
+import { parseConnectString, type ZooKeeper } from '@vivarium/zookeeper-client'
 import type { MonitorConfig } from '../../config.ts'
 import type { Activity } from '../../records/activity.ts'
 import type { LogRecord, MetricsRecord } from '../../records.ts'
 import { isProbeExpiry } from '../../rules/logs/log-patterns.ts'
 import { isServing } from '../../rules/view.ts'
 import { CommandActivity } from './command-activity.ts'
+import { EndedSessions } from './ended-sessions.ts'
 import { mergeActivity } from './merge-activity.ts'
-import { lacksCounts } from './read-activity.ts'
+import { lacksCounts, readEnds } from './read-activity.ts'
 import { type ProbeWorld, WriteProbe } from './write-probe.ts'
 
 const visitMs = 5_000
@@ -21,9 +23,12 @@ const hurriedVisitMs = 1_000
 /** Expiries come a tick apart, and the counters of different servers are scraped at different times. */
 const hurryMs = 4_000
 const maxExpiries = 1_000
+/** These pages hold all the ends that a server keeps. */
+const maxPagesOfEnds = 16
 const probeIsOff = 'Paths are known only with the probe: set "zookeeperProbe" in monitor.json.'
 
 interface Visited {
+  readonly name: string
   readonly probe: WriteProbe | null
   readonly commands: CommandActivity
   sample: MetricsRecord | null
@@ -43,8 +48,9 @@ const takesVisits = (sample: MetricsRecord | null) =>
   isServing(sample ?? undefined) && sample!.role !== 'read-only'
 
 export class EnsembleVisitor {
+  readonly ends: EndedSessions
   readonly #servers: ReadonlyMap<string, Visited>
-  readonly #world: Pick<ProbeWorld, 'clock'>
+  readonly #world: Pick<ProbeWorld, 'clock' | 'log'>
   /** Recent expiries, according to the logs and to the counters. */
   readonly #expiries = { logged: [] as number[], counted: [] as number[] }
   #hurryUntilMs = 0
@@ -53,6 +59,7 @@ export class EnsembleVisitor {
   constructor(
     config: Pick<MonitorConfig, 'servers' | 'zookeeper' | 'store' | 'zookeeperProbe'>,
     world: Omit<ProbeWorld, 'access' | 'writesZnode'>,
+    endsHandedThrough?: string,
   ) {
     // A separate store means that the monitor is not meant to write to the cluster, as in `vivarium watch`.
     const {
@@ -62,10 +69,12 @@ export class EnsembleVisitor {
     } = config
     const { clock, network } = world
     this.#world = world
+    this.ends = new EndedSessions(endsHandedThrough, clock.wallMs())
     this.#servers = new Map(
       config.servers.map(({ name, address }) => [
         name,
         {
+          name,
           probe:
             mode === 'off'
               ? null
@@ -157,7 +166,7 @@ export class EnsembleVisitor {
     server.isBehind = false
     server.isVisiting = true
     server.visitedMs = clock.monotonicMs()
-    const report = await probe?.attempt(signal)
+    const report = await probe?.attempt(signal, session => this.#readEnds(server, session))
     if (report !== undefined) server.probesAtZxid++
     const gap = probe === null ? probeIsOff : report === null ? lacksCounts : probe.refusal
     if (report) server.report = { activity: report, atMs: clock.monotonicMs() }
@@ -197,6 +206,21 @@ export class EnsembleVisitor {
       ...merged,
       ...(lacksRates && { lacksRates }),
       clientsOf: Object.fromEntries(reports.map(({ name, activity }) => [name, activity.clients])),
+    }
+  }
+
+  async #readEnds({ name, probe }: Visited, session: ZooKeeper): Promise<void> {
+    for (let pages = 0; pages < maxPagesOfEnds; pages++) {
+      const cursor = this.ends.cursorOf(name)
+      probe!.requests++
+      const page = await readEnds(session, cursor)
+      if (page === null) return
+      if (page.hasGap && cursor > 0n)
+        this.#world.log.warn(
+          `${name} has forgotten some ended sessions, so zookeeper-clients may count too few`,
+        )
+      this.ends.add(name, page, this.#world.clock.monotonicMs())
+      if (!page.hasMore) return
     }
   }
 

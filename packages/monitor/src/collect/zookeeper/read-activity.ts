@@ -1,4 +1,5 @@
 /** Reads who does what from the servers. The dashboard and `vivarium top` use this module, too. */
+
 import { tryParseJson } from '@vivarium/platform/internal/base'
 import {
   errorCode,
@@ -9,6 +10,7 @@ import {
 } from '@vivarium/zookeeper-client'
 import { type Activity, type ActivityReport, activityReport, type Owner } from '../../records/activity.ts'
 import { type Asking, CommandActivity } from './command-activity.ts'
+import { type EndsPage, endsPage } from './ended-sessions.ts'
 import { mergeActivity, noActivity } from './merge-activity.ts'
 
 const activityPath = '/zookeeper/activity'
@@ -34,6 +36,19 @@ export async function readReport(session: ZooKeeper, path: string = activityPath
       ...noActivity,
       missing: ['Clients and paths are unknown without the permission to read / and /zookeeper.'],
     }
+  }
+}
+
+/** Reads the sessions that have ended after a zxid. Returns null if the server does not tell them. */
+export async function readEnds(session: ZooKeeper, zxid: bigint): Promise<EndsPage | null> {
+  try {
+    const data = await readVirtual(session, `${activityPath}/ends-after-0x${zxid.toString(16)}`)
+    return endsPage.safeParse(tryParseJson(String(data))).data ?? null
+  } catch (error) {
+    const isUntold =
+      error instanceof ZooKeeperError && (error.code === errorCode.NONODE || error.code === errorCode.NOAUTH)
+    if (isUntold) return null
+    throw error
   }
 }
 

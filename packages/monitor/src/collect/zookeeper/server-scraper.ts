@@ -97,13 +97,17 @@ export class ServerScraper {
     return record
   }
 
-  /** Apache's servers do not report their disks, so the monitor measures those on its own machine. */
+  /** Apache's servers do not report their disks, so the monitor measures those on its own machine, and takes the fuller. */
   async #addDataDisk({ values, settings }: MetricsRecord): Promise<void> {
     const { name, logFile, logAddress } = this.#server
     const isLocal = logFile !== undefined && logAddress === undefined
-    if (!isLocal || settings?.dataLogDir === undefined || 'data_disk_total_bytes' in values) return
-    const disk = await this.#world.logs.diskOf(name, settings.dataLogDir)
-    if (disk === null) return
+    if (!isLocal || 'data_disk_total_bytes' in values) return
+    const directories = [settings?.dataDir, settings?.dataLogDir].filter(path => path !== undefined)
+    const disks = await Promise.all(directories.map(path => this.#world.logs.diskOf(name, path)))
+    const [disk] = disks
+      .filter(measured => measured !== null)
+      .sort((a, b) => a.freeBytes / a.totalBytes - b.freeBytes / b.totalBytes)
+    if (disk === undefined) return
     values.data_disk_total_bytes = disk.totalBytes
     values.data_disk_free_bytes = disk.freeBytes
   }

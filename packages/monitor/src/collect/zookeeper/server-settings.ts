@@ -38,11 +38,13 @@ export function readSettings(text: string): ServerSettings | null {
     .map(([, id, rest]) => ({ id: Number(id), isObserver: rest!.includes(':observer') }))
     .sort((a, b) => a.id - b.id)
   const observers = members.filter(({ isObserver }) => isObserver).map(({ id }) => id)
+  const dataDir = /^dataDir=(.+)$/m.exec(text)?.[1]
   const dataLogDir = /^dataLogDir=(.+)$/m.exec(text)?.[1]
   const maxClientCnxns = Number(/^maxClientCnxns=(\d+)$/m.exec(text)?.[1])
   return {
     tickTime: Number(tickTime),
     voters: members.filter(({ isObserver }) => !isObserver).map(({ id }) => id),
+    ...(dataDir && { dataDir }),
     ...(dataLogDir && { dataLogDir }),
     ...(observers.length > 0 && { observers }),
     ...(maxClientCnxns > 0 && { maxClientCnxns }),

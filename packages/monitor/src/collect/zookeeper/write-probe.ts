@@ -61,8 +61,14 @@ export class WriteProbe {
     if (this.#backoffMs <= firstBackoffMs) this.#notBeforeMs = 0
   }
 
-  /** Returns the server's report, which is null for Apache's servers, or undefined if the attempt has failed. */
-  async attempt(signal: AbortSignal): Promise<Activity | null | undefined> {
+  /**
+   * Returns the server's report, which is null for Apache's servers, or undefined if the attempt has failed.
+   * `readMore` gets the session if there is a report.
+   */
+  async attempt(
+    signal: AbortSignal,
+    readMore: (session: ZooKeeper) => Promise<void>,
+  ): Promise<Activity | null | undefined> {
     const { clock, network, random, access, log } = this.#world
     const startMs = clock.monotonicMs()
     if (startMs < this.#notBeforeMs) return undefined
@@ -91,6 +97,7 @@ export class WriteProbe {
     try {
       await session.connected()
       const report = await readReport(session)
+      if (report !== null) await readMore(session)
       await this.#write(session)
       await session.close()
       // The client also ends its session if the server does not confirm that in time.

@@ -105,7 +105,7 @@ function offsetThrough(group: GroupRecord | undefined, rebalances: readonly Reba
 export const groupRules: readonly Rule[] = [
   groupsThat('stuck', {
     name: 'ConsumerStuck',
-    when: 'a group with a lag of more than `records` records has a member that has not committed for 5 minutes, or a partition that has had no commit for 10 minutes. The pause must also be 3 times the usual interval between commits. Until 3 intervals have been observed, the pause must last at least 6 minutes. In a share group, each finished job counts as a commit, and a few jobs that keep failing while others succeed do not count as lag',
+    when: 'a group with a lag of more than `records` records has a member that has not committed for 5 minutes, or a partition that has had no commit for 10 minutes. The pause must also be 3 times the usual interval between commits. Until 3 intervals have been observed, the pause must last at least 6 minutes. A group that has never committed counts only if a member has stopped fetching from Vivarium’s brokers. In a share group, each finished job counts as a commit, and a few jobs that keep failing while others succeed do not count as lag',
     severity: 'critical',
     forSeconds: 30,
     summarize: stuckInWords,

@@ -99,10 +99,10 @@ export const kafkaRules: readonly Rule[] = [
   }),
   rule({
     name: 'BrokersUnreachable',
-    when: 'no bootstrap server responds, and the monitor knows no broker yet',
+    when: 'no bootstrap server responds, and the monitor knows no broker yet, although it has run for `restartSeconds` seconds',
     severity: 'critical',
-    // The brokers may be starting together with the monitor.
     forSeconds: 20,
+    thresholds: { restartSeconds },
     reports: { failure: 'kafka', depth: 12 },
     role: 'down',
     causes: ['disk'],
@@ -111,10 +111,13 @@ export const kafkaRules: readonly Rule[] = [
     topics: () => [anyTopic],
     advice:
       'The monitor has never reached a broker of this cluster. Start the brokers, or check `bootstrapServers` and `client` in monitor.json.',
-    find: ({ brokers }) =>
-      brokers?.error === undefined || brokers.brokers.length > 0
-        ? []
-        : [{ summary: `No broker is reachable: ${brokers.error}` }],
+    find: (view, limits) => {
+      const { error, brokers = [] } = view.brokers ?? {}
+      if (error === undefined || brokers.length > 0) return []
+      // The brokers may be starting for the first time, together with the monitor.
+      const isExcused = view.nowMs - view.wokeMs < limits.restartSeconds * 1000
+      return [{ summary: `No broker is reachable: ${error}`, isExcused }]
+    },
   }),
   rule({
     name: 'NoController',

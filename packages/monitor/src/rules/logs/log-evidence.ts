@@ -27,11 +27,11 @@ const refused = /ECONNREFUSED/
  */
 export function noteServerEvents(
   evidence: Dictionary<LogEvidence>,
-  { server, ts, role, values: { uptime }, error = '' }: MetricsRecord,
+  { server, ts, scrapeMs, role, values: { uptime }, error = '' }: MetricsRecord,
   before: MetricsRecord | undefined,
 ): void {
   if (role === 'down') {
-    if (refused.test(error)) evidence[server] = { notBeforeMs: ts - slackMs, event: 'start' }
+    if (refused.test(error)) evidence[server] = { notBeforeMs: ts - scrapeMs - slackMs, event: 'start' }
     return
   }
   const known = evidence[server]
@@ -43,11 +43,14 @@ export function noteServerEvents(
     const isCorrection = known?.event === 'start' && notBeforeMs < known.notBeforeMs
     if (hasStartedSince || isCorrection) evidence[server] = { notBeforeMs, event: 'start' }
   }
-  const hasChangedRole =
+  // A server can log the end of an election well before it serves, so only leaving a role proves a new line.
+  const hasLeftRole =
     before !== undefined &&
     before.role !== role &&
+    before.role !== 'looking' &&
     [before.role, role].every(sampledRole => quorumRoles.includes(sampledRole))
-  if (hasChangedRole) evidence[server] = { notBeforeMs: before.ts - slackMs, event: 'election' }
+  if (hasLeftRole)
+    evidence[server] = { notBeforeMs: before.ts - before.scrapeMs - slackMs, event: 'election' }
 }
 
 /**

@@ -24,7 +24,7 @@ const strayAdvice =
 export const ensembleRules: readonly Rule[] = [
   rule({
     name: 'ServerDown',
-    when: 'a ZooKeeper server does not respond to `srvr` within 2 seconds, unless it was shut down gracefully less than `restartSeconds` seconds ago',
+    when: 'a ZooKeeper server does not respond to `srvr` within 2 seconds, unless it was shut down gracefully, or first probed without success, less than `restartSeconds` seconds ago',
     severity: 'critical',
     // Three failed probes, so that a restart that takes a second raises no alert.
     forSeconds: 3,
@@ -78,10 +78,11 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'NoLeader',
-    when: 'no server of an ensemble reports the role of leader, or the leader has just lost its majority',
+    when: 'no server of an ensemble reports the role of leader, or the leader has just lost its majority. Servers that have never been up get `restartSeconds` seconds to start',
     severity: 'critical',
     // An election takes a few seconds when a leader is restarted.
     forSeconds: 10,
+    thresholds: { restartSeconds },
     reports: { failure: 'zookeeper', depth: 21 },
     causes: ['zookeeper'],
     impact: outage(60, verb =>
@@ -93,12 +94,16 @@ export const ensembleRules: readonly Rule[] = [
     silencedBy: 'nothing',
     advice:
       'No znode can be written. Brokers that use this ensemble keep serving, but cannot replace a failed partition leader. Start servers until a majority is up.',
-    find: view => {
+    find: (view, limits) => {
       const { presence } = view
       const expected = membersOf(view)
       if (expected.length < 2 || hasLeader(view) || !isComplete(view)) return []
       // The ensemble may be starting together with the monitor.
-      if (expected.some(name => presence.away[name]?.isStarting && isRestarting(view, name, restartSeconds)))
+      if (
+        expected.some(
+          name => presence.away[name]?.isStarting && isRestarting(view, name, limits.restartSeconds),
+        )
+      )
         return []
       return [{ summary: 'ZooKeeper has no leader: no znode can be written', value: 0 }]
     },
