@@ -32,6 +32,8 @@ export interface CreateOptions {
    * Default: false.
    */
   parents?: boolean | 'container' | undefined
+  /** @internal Whether the znode inherits everybody's permission to read its parent (`default-acls.ts`). */
+  isOfRecipe?: boolean | undefined
 }
 
 export const createOptionNames: OptionNames<CreateOptions> = {
@@ -39,6 +41,7 @@ export const createOptionNames: OptionNames<CreateOptions> = {
   acl: true,
   ttlMs: true,
   parents: true,
+  isOfRecipe: true,
 }
 
 /** Returns opcode and body of the request that creates `path`. `full` adds the chroot to a path. */

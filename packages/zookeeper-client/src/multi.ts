@@ -29,6 +29,8 @@ export type Operation =
       mode?: CreateOptions['mode']
       acl?: readonly Acl[]
       ttlMs?: number
+      /** @internal See `CreateOptions`. */
+      isOfRecipe?: boolean | undefined
     }
   | { op: 'delete'; path: string; version?: number }
   | { op: 'setData'; path: string; data: Buffer | string | null; version?: number }
@@ -65,6 +67,7 @@ export class MultiError extends ZooKeeperError {
 
 const operationFields = {
   op: true,
+  isOfRecipe: true,
   path: true,
   data: true,
   version: true,

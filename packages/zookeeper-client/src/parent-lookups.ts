@@ -18,29 +18,28 @@ import {
   getAclResponse,
   opCode,
   parentOf,
-  permission,
 } from '@vivarium/zookeeper-protocol'
 import type { Session } from './session.ts'
 
-/** Whether everybody may use a znode, by its full path. */
-export type OpenParents = ReadonlyMap<string, boolean>
+/** A znode whose ACL new znodes follow. The ACL is empty if the client may not read it. */
+export interface Ancestor {
+  readonly path: string
+  readonly acl: readonly Acl[]
+}
+
+/** By the full path of a parent: that parent, or its nearest ancestor if it does not exist. */
+export type Parents = ReadonlyMap<string, Ancestor>
 
 export interface Call {
   readonly op: number
   /** The full paths of the parents whose ACLs the call needs. */
   readonly parents: readonly string[]
-  send(open: OpenParents): void
+  send(found: Parents): void
   fail(code: number): void
 }
 
-const use = permission.READ | permission.WRITE | permission.CREATE | permission.DELETE
 const changingAcls: ReadonlySet<number> = new Set([opCode.setACL, opCode.delete, opCode.multi])
-const none: OpenParents = new Map()
-
-export function isOpenToEverybody(acl: readonly Acl[]): boolean {
-  const granted = acl.reduce((all, { perms, id }) => (id.scheme === 'world' ? all | perms : all), 0)
-  return (granted & use) === use
-}
+const none: Parents = new Map()
 
 /** The calls of one session that wait for a lookup. */
 export class ParentLookups {
@@ -58,7 +57,7 @@ export class ParentLookups {
 
   #lookUpParents({ parents }: Call): void {
     const calls = this.#waiting
-    const open = new Map<string, boolean>()
+    const found = new Map<string, Ancestor>()
     const wanted = new Set(parents)
     let areAllThere = true
     const lookUp = (parent: string, path: string) =>
@@ -72,16 +71,16 @@ export class ParentLookups {
           return lookUp(parent, above)
         }
         if (code !== errorCode.OK && code !== errorCode.NOAUTH) return this.#failAll(code)
-        open.set(parent, code === errorCode.OK && isOpenToEverybody(getAclResponse.read(reader).acl))
-        if (open.size === wanted.size) this.#release(open, areAllThere)
+        found.set(parent, { path, acl: code === errorCode.OK ? getAclResponse.read(reader).acl : [] })
+        if (found.size === wanted.size) this.#release(found, areAllThere)
       })
     for (const parent of wanted) lookUp(parent, parent)
   }
 
   /** Sends the first call, and those behind it that need no further lookup. */
-  #release(open: OpenParents, canShare: boolean): void {
+  #release(found: Parents, canShare: boolean): void {
     const calls = this.#waiting
-    let known = open
+    let known = found
     let sent = 0
     for (const call of calls) {
       if (!call.parents.every(parent => known.has(parent))) break

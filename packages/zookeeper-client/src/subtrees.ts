@@ -24,7 +24,11 @@ export function childPath(parent: string, name: string): string {
 export async function withParents<T>(
   zk: ZooKeeper,
   path: string,
-  options: { mode: 'persistent' | 'container'; acl?: readonly Acl[] | undefined },
+  options: {
+    mode: 'persistent' | 'container'
+    acl?: readonly Acl[] | undefined
+    isOfRecipe?: boolean | undefined
+  },
   create: () => Promise<T>,
 ): Promise<T> {
   const parent = parentOf(path) ?? '/'

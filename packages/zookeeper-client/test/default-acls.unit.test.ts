@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { test } from 'node:test'
-import { creatorAcl, errorCode, openAcl } from '@vivarium/zookeeper-protocol'
+import { creatorAcl, errorCode, openAcl, permission } from '@vivarium/zookeeper-protocol'
 import type { ZooKeeper } from '../src/index.ts'
 import { acquireLock, SharedConfig } from '../src/recipes/index.ts'
 import { mayHaveCertificate } from '../src/tls.ts'
@@ -119,3 +120,89 @@ test('a certificate counts as a login, and TLS alone does not', () => {
     false,
   ])
 })
+
+const everybodyReads = { perms: permission.READ, id: { scheme: 'world', id: 'anyone' } }
+const digestOf = (user: string) => ({
+  scheme: 'digest',
+  id: `${user}:${createHash('sha1').update(`${user}:secret`).digest('base64')}`,
+})
+
+test('the users whom a parent names share its lock, and get no more than their permissions there', () =>
+  SimulatedClients.run(async clients => {
+    const [anna, ben, carl] = await Promise.all(
+      ['anna', 'ben', 'carl'].map(user => clients.connect(as(user))),
+    )
+    const acl = [
+      { perms: 31, id: digestOf('anna') },
+      { perms: 31, id: digestOf('ben') },
+      { perms: permission.READ, id: digestOf('carl') },
+    ]
+    await anna!.create('/app', null, { acl })
+    let holders = 0
+    await Promise.all(
+      [anna!, ben!].map(async zk => {
+        await using _lock = await acquireLock(zk, '/app/locks/report')
+        assert.equal(++holders, 1)
+        await clients.pass(100)
+        holders--
+      }),
+    )
+    await ben!.create('/app/note', 'hello')
+    assert.equal(String((await carl!.getData('/app/note')).data), 'hello')
+    await assert.rejects(carl!.setData('/app/note', 'changed'), noAuth)
+    await assert.rejects((await clients.connect()).getData('/app/note'), noAuth)
+  }))
+
+test('a creator who cannot see the hashes of passwords still gets all permissions', () =>
+  SimulatedClients.run(async clients => {
+    const anna = await clients.connect(as('anna'))
+    const acl = ['anna', 'ben'].map(user => ({ perms: 15, id: digestOf(user) }))
+    await anna.create('/app', null, { acl })
+    await anna.create('/app/note')
+    assert.deepEqual((await anna.getAcl('/app/note')).acl, [{ perms: 31, id: digestOf('anna') }])
+  }))
+
+test("only recipes inherit everybody's permission to read, and not from the root", () =>
+  SimulatedClients.run(async clients => {
+    const [anna, service] = [await clients.connect(as('anna')), await clients.connect()]
+    const acl = [...creatorAcl, everybodyReads]
+    await anna.create('/config', null, { acl })
+    await using running = await SharedConfig.open(service, '/config/billing', { batchSize: 10 })
+    await using writer = await SharedConfig.open(anna, '/config/billing', { batchSize: 10 })
+    await writer.set({ batchSize: 20 })
+    await clients.pass(100)
+    await using started = await SharedConfig.open(service, '/config/billing', { batchSize: 10 })
+    assert.deepEqual([running.values.batchSize, started.values.batchSize], [20, 20])
+    await assert.rejects(started.set({ batchSize: 30 }), noAuth)
+
+    await anna.create('/config/plain', 'secret')
+    await anna.multi([{ op: 'create', path: '/config/in-multi' }])
+    await anna.setAcl('/', acl)
+    await using top = await SharedConfig.open(anna, '/top', { password: '' })
+    await top.set({ password: 'secret' })
+    for (const path of ['/config/plain', '/config/in-multi', '/top/password'])
+      await assert.rejects(service.getData(path), noAuth)
+  }))
+
+for (const [change, afterMs] of [
+  ['is created for another user', 100],
+  ['is created in a new directory of another user', 4_000],
+  ['loses its permission to read', 31_000],
+] as const)
+  test(`a running reader reports a setting that ${change}`, () =>
+    SimulatedClients.run(async clients => {
+      const warnings: string[] = []
+      const anna = await clients.connect(as('anna'))
+      const service = await clients.connect({ logger: { warn: (text: string) => void warnings.push(text) } })
+      const path = '/config/billing/batchSize'
+      if (!change.includes('directory')) await anna.createRecursive('/config/billing')
+      if (change.includes('loses')) await anna.create(path, '15')
+      const config = await SharedConfig.open(service, '/config/billing', { batchSize: 10 })
+      await clients.pass(100)
+      assert.equal(warnings.length, 0)
+      if (change.includes('loses')) await anna.setAcl(path, creatorAcl)
+      else await anna.createRecursive(path, '20', creatorAcl)
+      await clients.pass(afterMs)
+      assert.match(warnings.join(), /the copy of \/config\/billing is no longer updated: .*NOAUTH/)
+      await assert.rejects(config.close(), noAuth)
+    }))

@@ -21,6 +21,7 @@ import { errorCode, type Stat, ZooKeeperError } from '@vivarium/zookeeper-protoc
 import { nextSequenceNumber } from '@vivarium/zookeeper-protocol/internal'
 import type { Deadline } from '../abortable.ts'
 import { checkName, checkNumber } from '../arguments.ts'
+import { ofRecipe } from '../default-acls.ts'
 import { followZnode } from '../follow.ts'
 import type { Operation } from '../multi.ts'
 import { ignore, isCode, persist, recover } from '../persist.ts'
@@ -166,7 +167,7 @@ class Entry {
 
   async #write(operations: readonly Operation[]): Promise<void> {
     try {
-      await this.#zk.multi(operations)
+      await this.#zk.multi(ofRecipe(operations))
     } catch (error) {
       // These errors are harmless races: another member made the change first, or a server deleted the
       // barrier's empty container znode.

@@ -19,11 +19,13 @@
  *   before it reads the znode's owner.
  * - If one client has several presences for a path, the newest one that is open writes the znode.
  */
+
 import { assert } from '@vivarium/platform'
 import { getOrInsert, reportIfBug } from '@vivarium/platform/internal/base'
 import { errorCode, parentOf, type Stat } from '@vivarium/zookeeper-protocol'
 import { whileConnected } from '../abortable.ts'
 import { bytesOf, checkPath } from '../arguments.ts'
+import { ofRecipe } from '../default-acls.ts'
 import { MultiError, type Operation, type Znode } from '../multi.ts'
 import { hasQuorum, ignore, isCode, isOver, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
@@ -157,7 +159,9 @@ export class Presence implements AsyncDisposable {
     if (this.#siblings.at(-1) !== this) return
     const data = this.#data
     if (stat === null) {
-      await this.#write(() => zk.create(path, data, { mode: 'ephemeral', parents: 'container' }))
+      await this.#write(() =>
+        zk.create(path, data, { mode: 'ephemeral', parents: 'container', isOfRecipe: true }),
+      )
     } else if (stat.ephemeralOwner === zk.sessionId) {
       const change: Operation = { op: 'setData', path, data, version: stat.version }
       if (this.#isUnwritten) await this.#write(() => this.#fenced('check', parent, [change]))
@@ -226,7 +230,7 @@ export class Presence implements AsyncDisposable {
       const fence: Operation =
         action === 'check' ? { op: 'check', ...target } : { op: 'setData', ...target, data: parent.data }
       try {
-        await this.#zk.multi([fence, ...operations])
+        await this.#zk.multi(ofRecipe([fence, ...operations]))
         return
       } catch (error) {
         // If the ACL denies access to the parent, retry without the parent's version check. The write is then
@@ -236,7 +240,7 @@ export class Presence implements AsyncDisposable {
         if (!isFenceRefused) throw error
       }
     }
-    await this.#zk.multi(operations)
+    await this.#zk.multi(ofRecipe(operations))
   }
 
   /**

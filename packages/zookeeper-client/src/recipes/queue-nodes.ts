@@ -57,7 +57,7 @@ async function createOnce(zk: ZooKeeper, parent: string, kind: string, data: str
   })
   for (;;) {
     try {
-      const options = { mode: 'ephemeral-sequential', parents: 'container' } as const
+      const options = { mode: 'ephemeral-sequential', parents: 'container', isOfRecipe: true } as const
       const { path, stat } = await zk.create(childPath(parent, prefix), data, options)
       return nodeOf(path, stat)
     } catch (error) {

@@ -22,8 +22,10 @@
  * - The client checks for the receipt with a write request, because a read could be answered by a follower
  *   that lacks the transaction yet.
  */
+
 import { errorCode, parentOf, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { abortable, warnOf, withDeadline } from '../abortable.ts'
+import { ofRecipe } from '../default-acls.ts'
 import { MultiError, type Operation } from '../multi.ts'
 import { ignore, isCode, isTemporary, persist, recover } from '../persist.ts'
 import { OversizedRequestError } from '../request-size.ts'
@@ -84,17 +86,18 @@ export async function commitOnce(zk: ZooKeeper, write: Write): Promise<boolean> 
     return false
   }
   const { sessionId } = zk
+  const operations = ofRecipe(write.operations)
   let receipt: string | null = `${write.path}.receipt-${uniqueId(zk)}`
   if (parentsThatKeepReceipts.get(zk)?.has(parentOf(receipt) ?? '/')) receipt = null
   try {
     try {
       if (receipt !== null)
-        await zk.multi([...write.operations, { op: 'create', path: receipt, mode: 'ephemeral' }])
+        await zk.multi([...operations, { op: 'create', path: receipt, mode: 'ephemeral' }])
     } catch (error) {
       if (!isRefusalOfReceipt(error, write)) throw error
       receipt = null
     }
-    if (receipt === null) await zk.multi(write.operations)
+    if (receipt === null) await zk.multi(operations)
     discard(zk, receipt)
     return true
   } catch (error) {

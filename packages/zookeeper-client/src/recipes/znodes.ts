@@ -10,7 +10,7 @@ import type { ZooKeeper } from '../zookeeper.ts'
  * Creates an empty znode and its missing parents, unless the znode exists. Retries after a lost connection.
  */
 export async function ensure(zk: ZooKeeper, path: string, mode: 'persistent' | 'container'): Promise<void> {
-  await persist(zk, () => zk.create(path, null, { mode, parents: 'container' })).catch(
+  await persist(zk, () => zk.create(path, null, { mode, parents: 'container', isOfRecipe: true })).catch(
     ignore(errorCode.NODEEXISTS),
   )
 }
