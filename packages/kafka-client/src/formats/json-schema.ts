@@ -1,3 +1,4 @@
+import { asError } from '../common/errors.ts'
 import type { Format } from './formats.ts'
 import { jsonSchemaCheck } from './json-schema-check.ts'
 import { registeredFormat } from './registered-format.ts'
@@ -6,6 +7,7 @@ import type { RegistrySession } from './registry-session.ts'
 import type { JsonSchemaValue } from './schema-values.ts'
 import { Lazy } from './steps.ts'
 import { readJson, stringifyExact, writeJson } from './strict-json.ts'
+import { isValidator, type Schema } from './validation.ts'
 import { headBytes, readId, withId } from './wire-format.ts'
 
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
@@ -16,14 +18,34 @@ export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMe
  * beyond ±2⁵³ is read as a bigint, except where the schema says `number`, so give the type explicitly if your
  * integers can be that large. Values are validated when they are written.
  *
+ * A validator that implements Standard JSON Schema, such as one of Zod 4.2, is converted to a JSON Schema.
+ *
+ * @throws {TypeError} If `schema` is a validator that cannot be converted.
  * @example topic('notes', { value: jsonSchema(registry, 'notes-value', { type: 'object', properties: { text: { type: 'string' } } }) })
  */
 export function jsonSchema<T = never, const S extends object = object>(
   registry: SchemaRegistry,
   subject: string,
   schema: S,
-): Format<[T] extends [never] ? JsonSchemaValue<S> : T> {
-  return registeredFormat(registry, subject, session => formatOf(session, subject, schema)) as never
+): Format<[T] extends [never] ? (S extends Schema<infer Output> ? Output : JsonSchemaValue<S>) : T> {
+  const plain = isValidator(schema) ? jsonSchemaOf(schema, subject) : schema
+  return registeredFormat(registry, subject, session => formatOf(session, subject, plain)) as never
+}
+
+function jsonSchemaOf(validator: Schema<unknown>, subject: string): object {
+  const { vendor, jsonSchema: converter } = validator['~standard'] as Schema<unknown>['~standard'] & {
+    jsonSchema?: { output(options: { target: string }): object }
+  }
+  try {
+    if (converter === undefined) throw new Error('it does not implement Standard JSON Schema')
+    // Draft 7 is the default of registries.
+    return converter.output({ target: 'draft-07' })
+  } catch (cause) {
+    throw new TypeError(
+      `the ${vendor} schema for ${subject} cannot be converted to a JSON Schema: ${asError(cause).message}. Pass a JSON Schema, or use json(schema), which needs no registry`,
+      { cause },
+    )
+  }
 }
 
 function formatOf(session: RegistrySession, subject: string, schema: object): Format<unknown> {

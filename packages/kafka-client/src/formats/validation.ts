@@ -23,6 +23,17 @@ export interface Schema<T> {
 }
 
 /**
+ * Whether a value is a validator, rather than the plain data of an Avro or JSON schema. The JSON Schema that Zod
+ * generates also has the property `~standard`, but a hidden one.
+ */
+export function isValidator(value: unknown): value is Schema<unknown> {
+  if (!('~standard' in Object(value))) return false
+  return (
+    Object.getPrototypeOf(value) !== Object.prototype || Object.keys(value as object).includes('~standard')
+  )
+}
+
+/**
  * Returns the schema's output, or throws a TypeError. JSON does not say whether an integer is a number or a bigint,
  * and a Standard Schema cannot be asked. So the integers that the schema refuses are offered again in the other type.
  */
