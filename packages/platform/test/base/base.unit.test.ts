@@ -68,3 +68,11 @@ test('within gives the result, the error or nothing, and leaves no timer', async
   for (const task of timers) task()
   assert.equal(await late, undefined)
 })
+
+test('a time in microseconds needs no reviver, which is many times as slow', t => {
+  const parse = t.mock.method(JSON, 'parse')
+  assert.deepEqual(parseExact('{"us":1800000000000000}'), { us: 1_800_000_000_000_000 })
+  assert.equal(parse.mock.calls[0]!.arguments.length, 1)
+  for (const digits of ['9007199254740992', '-9999999999999999', '10000000000000001'])
+    assert.equal(parseExact(digits), BigInt(digits))
+})
