@@ -23,6 +23,8 @@ export interface PartitionResult extends TopicPartition {
 
 /** Waits for some consecutive records of a batch. */
 export interface Waiter {
+  /** The memory that it takes, as far as no batch has counted that yet. */
+  uncountedBytes: number
   /** Offsets and time are −1 if unknown. */
   settle(
     count: number,
@@ -33,8 +35,13 @@ export interface Waiter {
   ): void
 }
 
+/** The promises and closures of a waiting call, which outweigh a small record. */
+const callBytes = 1_000
+const waiterBytes = 300
+
 /** The records of one call of `send`, which can be in several batches. */
 export class Delivery implements Waiter {
+  uncountedBytes = callBytes
   readonly done: Promise<void>
   /** One entry for each record, in their order; null if the caller does not want them. */
   readonly metadata: RecordMetadata[] | null
@@ -60,12 +67,20 @@ export class Delivery implements Waiter {
     const entry = { topic, partition, offset: -1, timestampMs }
     this.metadata.push(entry)
     return {
+      uncountedBytes: this.bytesOfNewWaiter(),
       settle: (count, error, offset, appendTimeMs) => {
         entry.offset = offset
         if (appendTimeMs >= 0) entry.timestampMs = appendTimeMs
         this.settle(count, error)
       },
     }
+  }
+
+  /** The first waiter also stands for the call. */
+  protected bytesOfNewWaiter(): number {
+    const bytes = waiterBytes + this.uncountedBytes
+    this.uncountedBytes = 0
+    return bytes
   }
 
   settle(count: number, error: Error | null): void {
@@ -95,6 +110,7 @@ export class PartitionDelivery extends Delivery {
     this.results.push(result)
     let isFirst = true
     return {
+      uncountedBytes: this.bytesOfNewWaiter(),
       settle: (count, error, baseOffset, logAppendTimeMs, logStartOffset) => {
         if (isFirst) Object.assign(result, { baseOffset, logAppendTimeMs, logStartOffset })
         isFirst = false

@@ -33,7 +33,7 @@ const uncertain: ReadonlySet<number> = new Set([
   errorCode.INVALID_PRODUCER_EPOCH,
 ])
 const tooLarge: ReadonlySet<number> = new Set([errorCode.MESSAGE_TOO_LARGE, errorCode.RECORD_LIST_TOO_LARGE])
-/** The broker no longer knows this producer's sequence numbers, so it cannot have the batch. */
+/** The broker no longer knows the batch's sequence numbers. */
 const forgotten: ReadonlySet<number> = new Set([
   errorCode.UNKNOWN_PRODUCER_ID,
   errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
@@ -51,6 +51,14 @@ export type Verdict = 'written' | 'again' | 'split' | 'refused' | 'later'
  * With idempotence, up to five batches may be in flight, because a broker refuses a batch whose predecessor it
  * lacks. That works only while nothing fails. Only the response to the first batch is ever acted on; a later batch
  * that fails is merely sent again, alone, when it has become the first.
+ *
+ * After a restart, Apache's brokers remember only the last of a producer's batches. They answer the retry of an earlier
+ * one with OUT_OF_ORDER_SEQUENCE_NUMBER, as does a broker that has lost the producer's state. To tell the two apart,
+ * the batches behind it that are in doubt are sent again one by one, with their old numbers. If the broker accepts one,
+ * it has all the earlier ones too:
+ *
+ *     written, but unanswered    1    2    3
+ *     retried                    ✗    ✗    ✓    a duplicate of the last batch, so 1 and 2 are written
  *
  * Invariants:
  * - A batch's sequence number is `nextSequence` plus the records before it in the queue, so it stays the same
@@ -81,6 +89,8 @@ export class Outbox {
   readonly #sending = new Map<Batch, number>()
   /** The time at which the last acknowledged batch of this epoch was sent. */
   #confirmedMs = Number.NEGATIVE_INFINITY
+  /** A later batch that is sent instead of the first, to learn whether the first is written. */
+  #probe: Batch | null = null
   #retries = 0
   /** Size at which a batch is full. The last record may go a little beyond it. */
   #fullBytes = fullBatchBytes
@@ -102,7 +112,16 @@ export class Outbox {
 
   /** The first batch that is not in flight. Read it only if nothing is in flight, or if `mayFollow`. */
   get waiting(): Batch {
-    return this.queue[this.#sending.size]!
+    return this.#sending.size === 0 ? this.#leading! : this.queue[this.#sending.size]!
+  }
+
+  get #leading(): Batch | undefined {
+    return this.#probe !== null && this.queue.includes(this.#probe) ? this.#probe : this.queue[0]
+  }
+
+  /** Whether the outcome of this batch is acted on, instead of waiting for that of an earlier one. */
+  isLeading(batch: Batch): boolean {
+    return batch === this.#leading
   }
 
   /** Hands the waiting batch to a request, which must call `endAttempt`. */
@@ -123,6 +142,7 @@ export class Outbox {
     return (
       batch !== undefined &&
       count < maxInFlight &&
+      this.#leading === this.queue[0] &&
       this.#isTrusted(nowMs) &&
       !batch.wasSent &&
       !this.#isTooLarge(batch) &&
@@ -146,7 +166,8 @@ export class Outbox {
     let sequence = this.#nextSequence
     for (const earlier of this.queue) {
       if (earlier === batch) return sequence % 2 ** 31
-      if (earlier.attempts !== 1 || !this.#sending.has(earlier) || earlier.identity !== this.identity) break
+      const isInFlight = earlier.attempts === 1 && this.#sending.has(earlier)
+      if (!(isInFlight || batch === this.#probe) || earlier.identity !== this.identity) break
       sequence += earlier.writer.recordCount
     }
     return null
@@ -205,21 +226,45 @@ export class Outbox {
   /** Numbers the batches from 0 again, under another identity. */
   startOver(identity: Identity | null): void {
     this.identity = identity
+    this.#probe = null
     this.#nextSequence = 0
     this.#confirmedMs = Number.NEGATIVE_INFINITY
   }
 
   /** Evaluates the response to a batch, and prepares the numbers for the next attempt. */
   judge(batch: Batch, code: number, isTransactional: boolean): Verdict {
-    if (code === errorCode.NONE || code === errorCode.DUPLICATE_SEQUENCE_NUMBER) return 'written'
+    const isProbe = batch === this.#probe && this.isLeading(batch)
+    if (code === errorCode.NONE || code === errorCode.DUPLICATE_SEQUENCE_NUMBER) {
+      if (isProbe) this.#confirmBefore(batch)
+      return 'written'
+    }
     if (uncertain.has(code)) batch.isUncertain = true
+    if (isProbe) return retriableErrors.has(code) && !forgotten.has(code) ? 'again' : this.#probeBehind(batch)
     if (batch !== this.queue[0] || batch.identity !== this.identity) return 'later'
     if (tooLarge.has(code) && batch.writer.recordCount > 1) return 'split'
     if (forgotten.has(code) && !isTransactional && this.identity !== null) {
+      if (code === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER && batch.isUncertain)
+        return this.#probeBehind(batch)
       this.#renumber()
       return 'again'
     }
     return retriableErrors.has(code) ? 'again' : 'refused'
+  }
+
+  /** Goes on to the next batch in doubt. If there is none, the broker has lost its state, and has none of them. */
+  #probeBehind(batch: Batch): Verdict {
+    const next = this.queue[this.queue.indexOf(batch) + 1]
+    const mayBeWritten = next?.isUncertain || next?.receipt || (next && this.#sending.has(next))
+    if (mayBeWritten && next.identity === this.identity) this.#probe = next
+    else this.#renumber()
+    return 'again'
+  }
+
+  /** Marks the batches before a written probe as written. The broker no longer knows their offsets. */
+  #confirmBefore(probe: Batch): void {
+    for (const batch of this.queue.slice(0, this.queue.indexOf(probe)))
+      batch.receipt ??= { baseOffset: -1, logAppendTimeMs: -1 }
+    this.#probe = null
   }
 
   /**
@@ -231,6 +276,7 @@ export class Outbox {
    */
   giveUp(hasExpired: boolean): Batch[] {
     const first = this.queue.shift()!
+    this.#probe = null
     this.problem = null
     const isInDoubt = (batch: Batch) => batch.isUncertain || (batch.wasSent && this.#sending.has(batch))
     const doubtful = first.isUncertain ? this.queue.findLastIndex(isInDoubt) + 1 : 0

@@ -26,7 +26,7 @@ export interface ProducerOptions {
   /**
    * The limit on unacknowledged bytes. While the limit is reached, `send` rejects with a BufferFullError, and
    * `ready` waits. In a transaction, `send` is never refused, so await `ready` before it. By default, `send`
-   * refuses nothing, and `ready` waits at 64 MiB.
+   * refuses nothing, and `ready` waits at 32 MiB.
    */
   maxBufferedBytes?: number
   /**

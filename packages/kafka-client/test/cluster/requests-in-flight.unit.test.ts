@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { BatchCursor, errorCode } from '@vivarium/kafka-protocol'
 import { healthyNetwork } from '@vivarium/simulator'
 import { healNetwork } from '../../../test-support/src/simulation/faults.ts'
-import { Producer, type ProducerOptions } from '../../src/index.ts'
+import { type Cluster, ConnectionError, Producer, type ProducerOptions } from '../../src/index.ts'
+import type { ProduceRequest } from '../../src/producer/produce-request.ts'
 import { type Scene, simulated } from '../simulated.ts'
 
 test('a producer has one request in flight for each leader, and one for a partition whose leader changes', t =>
@@ -142,3 +144,50 @@ test(
     await sent
   }),
 )
+
+/**
+ * Makes a client's broker behave like Apache's after a restart, which knows only the producer's batch with the sequence
+ * number `last`. With −1, it knows none of the batches in doubt.
+ */
+function forgetBatchesBefore(cluster: Cluster, last: number): void {
+  const broker = cluster.broker.bind(cluster)
+  cluster.broker = (async (id, api, body, options) => {
+    if (api.name !== 'Produce') return broker(id, api, body, options)
+    const batch = new BatchCursor((body as ProduceRequest['body']).topicData[0]!.partitionData[0]!.records)
+    batch.next()
+    if (batch.producerEpoch > 0 || (last >= 0 && batch.baseSequence >= last))
+      return broker(id, api, body, options)
+    const refusal = { index: 0, errorCode: errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, errorMessage: null }
+    return { responses: [{ name: 'orders', partitionResponses: [refusal] }] }
+  }) as Cluster['broker']
+}
+
+for (const written of [0, 1, 2, 3, 4])
+  test(
+    `if a restarted broker knows only the last batch, and ${written} of four in flight are written, none is written twice`,
+    simulated(async scene => {
+      await scene.topicWith('orders', 0)
+      const cluster = scene.connect({ requestTimeoutMs: 3_200 })
+      const producer = new Producer(cluster)
+      await producer.send({ topic: 'orders', key: 'first', value: '' })
+      // The requests after the written ones never reach the broker.
+      const broker = cluster.broker.bind(cluster)
+      let count = 0
+      cluster.broker = (async (id, api, body, options) => {
+        if (api.name !== 'Produce') return broker(id, api, body, options)
+        if (++count <= written) await broker(id, api, body, options)
+        await scene.sleep(1_000)
+        throw new ConnectionError('the response was lost')
+      }) as Cluster['broker']
+      const sent: Promise<void>[] = []
+      for (const key of 'abcd') {
+        sent.push(producer.send(large(key)))
+        await scene.sleep(50)
+      }
+      assert.equal(count, 4)
+      cluster.broker = broker
+      forgetBatchesBefore(cluster, written === 0 ? -1 : written)
+      await Promise.all([...sent, producer.send(large('last'))])
+      assert.deepEqual(await keysIn(scene), ['first', ...'abcd', 'last'])
+    }),
+  )
