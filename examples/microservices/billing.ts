@@ -1,4 +1,5 @@
 // Charges and invoices each order. The instances form a consumer group, and share the partitions.
+import { createServer } from 'node:http'
 import { Cluster, GroupConsumer, NonRetriableError } from 'vivarium/kafka'
 import { bootstrapServers } from '../shared/environment.ts'
 import { shutdownRequested } from '../shared/shutdown.ts'
@@ -16,10 +17,25 @@ const consumer = new GroupConsumer(cluster, {
 })
 void shutdownRequested.then(() => consumer.close({ timeoutMs: 10_000 }))
 
+// The probes do no I/O, and stay green while a dependency is down, because a restart would not cure that.
+await using probes = createServer(({ url }, response) => {
+  const { isAlive, isReady, reason } = consumer.health
+  const isWell = new Map([
+    ['/live', isAlive],
+    ['/ready', isReady],
+  ]).get(url ?? '')
+  response.writeHead(isWell === undefined ? 404 : isWell ? 200 : 503).end(reason ?? '')
+})
+probes.listen(
+  Number(process.argv[2] ?? process.env.SERVICE_PORT ?? 0),
+  process.env.SERVICE_HOST ?? '127.0.0.1',
+)
+
 await consumer.eachRecord(({ value }) => bill(value), {
+  // Each order has its id as the key, so a slow or failing one delays no other.
+  orderBy: 'key',
   retries: 2,
-  // While the payment service or the database is down, orders wait instead of becoming dead letters. Orders
-  // are independent, so one may overtake another. If yours may not, give the breaker a `healthCheck`.
+  // While the payment service or the database is down, orders wait instead of becoming dead letters.
   circuitBreaker: true,
   deadLetters: failedOrders.name,
 })

@@ -24,17 +24,26 @@ export function codecOf(codecs: Codecs | undefined, compression: Compression | u
 
 /**
  * Decompresses the batches whose compression type has a custom codec. If a codec fails, the error is stored,
- * and is reported as a damaged batch when the reader reaches that batch.
+ * and is reported as a damaged batch when the reader reaches that batch. Stops once the output has reached
+ * `maxBytes`, and returns only the batches up to there.
  */
-export async function decompressAll(bytes: Buffer, codecs: Codecs): Promise<Decompressed> {
+export async function decompressSome(
+  bytes: Buffer,
+  codecs: Codecs,
+  maxBytes: number,
+): Promise<{ batches: Buffer; decompressed: Decompressed }> {
   const results = new Map<number, Buffer | MalformedBytesError>()
+  let leftBytes = maxBytes
   for (const batch = new BatchCursor(bytes); batch.next(); ) {
     const compression = compressionTypes[batch.compression]
     const codec = batch.isLegacy ? undefined : codecOf(codecs, compression)
     if (codec === undefined) continue
     const { start, sizeBytes } = batch
+    if (leftBytes <= 0) return { batches: bytes.subarray(0, start), decompressed: results }
     try {
-      results.set(start, await codec.decompress(bytes.subarray(start + batchHeaderBytes, start + sizeBytes)))
+      const records = await codec.decompress(bytes.subarray(start + batchHeaderBytes, start + sizeBytes))
+      results.set(start, records)
+      leftBytes -= records.length
     } catch (error) {
       results.set(
         start,
@@ -42,5 +51,5 @@ export async function decompressAll(bytes: Buffer, codecs: Codecs): Promise<Deco
       )
     }
   }
-  return results
+  return { batches: bytes, decompressed: results }
 }

@@ -33,6 +33,7 @@ const customary = new Map(
     fetchMaxWaitMs: 'maxwaitms maxwaittimeinms fetchwaitmaxms',
     maxPartitionFetchBytes: 'maxbytesperpartition',
     concurrency: 'atonce partitionsconsumedconcurrently',
+    orderBy: 'order ordering orderedby bykey',
     retries: 'tries retry',
     deadLetters: 'dlq deadlettertopic deadletterqueue',
     configs: 'settings config configentries',

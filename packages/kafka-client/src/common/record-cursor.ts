@@ -121,9 +121,12 @@ export class RecordCursor {
     return this.#batches
   }
 
-  /** The size of all its batches, as they were fetched. */
+  /** The size of all its batches as they were fetched, and of what custom codecs have made of them. */
   get fetchedBytes(): number {
-    return this.#batches.buffer.length
+    let bytes = this.#batches.buffer.length
+    for (const result of this.#decompressed?.values() ?? [])
+      if (Buffer.isBuffer(result)) bytes += result.length
+    return bytes
   }
 
   /** The size of the current batch after decompression; 0 if it was not compressed. */

@@ -1,6 +1,7 @@
 import { pushTo } from '@vivarium/platform/internal/base'
 import { CodecError, DamagedRecordsError, type KafkaError } from '../common/errors.ts'
 import type { ReceivedRecord, TopicPartition } from '../common/records.ts'
+import { type Demand, headerOverheadBytes, isIdle, type Room, recordOverheadBytes } from './demand.ts'
 import type { Fetched } from './partition-reader.ts'
 import type { Position, Positions } from './progress/positions.ts'
 
@@ -10,17 +11,14 @@ export interface Batch {
   records: ReceivedRecord[]
 }
 
-/** Most records and partitions to take at once. */
-export interface Portion {
-  records: number
-  partitions: number
-}
+/** The program works through one fetch of a partition while the next one is under way. */
+const maxParts = 2
 
 /** Holds fetched records until the program takes them. */
 export class Inbox {
   readonly #positions: Positions
   readonly #fetchAgain: (position: Position) => void
-  readonly #onEmptied: (position: Position) => void
+  readonly #onRoom: (position: Position) => void
   readonly #onSkipped: (position: Position, from: number) => void
   /** By partition, in the order of arrival. No list is empty. */
   readonly #fetched = new Map<string, Fetched[]>()
@@ -36,11 +34,11 @@ export class Inbox {
   constructor(
     positions: Positions,
     fetchAgain: (position: Position) => void,
-    onEmptied: (position: Position) => void,
+    onRoom: (position: Position) => void,
     onSkipped: (position: Position, from: number) => void,
   ) {
     this.#onSkipped = onSkipped
-    this.#onEmptied = onEmptied
+    this.#onRoom = onRoom
     this.#positions = positions
     this.#fetchAgain = fetchAgain
   }
@@ -56,36 +54,39 @@ export class Inbox {
     this.#fetched.delete(`${topic} ${partition}`)
   }
 
-  /** The partitions whose records wait here. */
-  get waiting(): Position[] {
-    return [...this.#fetched.values()].map(([part]) => this.#positions.get(part!.topic, part!.partition)!)
+  /** The partitions that need no further fetch until `onRoom` is called. */
+  get full(): Position[] {
+    return [...this.#fetched.values()]
+      .filter(parts => parts.length >= maxParts)
+      .map(([part]) => this.#positions.get(part!.topic, part!.partition)!)
   }
 
   /**
    * Removes fetched records from the inbox and returns them as objects. A partition's records stay in the
-   * inbox in three cases: the partition is being revoked, it is paused, or its earlier records are still
-   * being processed. Throws a DamagedRecordsError if records are damaged in the broker's log, rather than
+   * inbox in three cases: the partition is being revoked, it is paused, or the caller has no room for
+   * them. Throws a DamagedRecordsError if records are damaged in the broker's log, rather than
    * only in transit.
    */
-  take(max: Portion): Batch[] {
+  take(demand: Demand): Batch[] {
     if (this.#failure !== null) {
       const failure = this.#failure
       this.#failure = null
       throw failure
     }
     const batches: Batch[] = []
-    let left = max.records
     for (const [key, parts] of this.#fetched) {
-      if (left === 0 || batches.length >= max.partitions || this.#failure !== null) break
+      if (batches.length >= demand.partitions || this.#failure !== null) break
       const position = this.#positions.get(parts[0]!.topic, parts[0]!.partition)
       if (position === undefined || position.state === 'gone') this.#fetched.delete(key)
-      if (position?.state !== 'owned' || position.isPaused || position.done !== position.next) continue
-      const records = this.#unpack(position, parts, left)
-      if (parts.length === 0) {
-        this.#fetched.delete(key)
-        this.#onEmptied(position)
-      }
-      left -= records.length
+      if (position?.state !== 'owned' || position.isPaused) continue
+      const wasIdle = isIdle(position)
+      if (!wasIdle && this.#needsIdle(position, parts)) continue
+      const room = demand.roomIn(position)
+      if (room === null) continue
+      if (isFull(room)) break
+      const records = this.#unpack(position, parts, room)
+      if (parts.length === 0) this.#fetched.delete(key)
+      if (parts.length < maxParts) this.#onRoom(position)
       if (records.length > 0 && records[0]!.offset < position.done) {
         // The offsets have gone backwards, because the log was truncated or the topic was recreated. These
         // are new records, so they have not been processed yet.
@@ -93,40 +94,64 @@ export class Inbox {
         position.committed = null
       }
       if (records.length > 0) batches.push({ position, records })
-      else {
+      else if (wasIdle) {
         // Control records and records of aborted transactions need no processing.
         const from = position.done
         position.done = position.next
         if (from < position.next) this.#onSkipped(position, from)
       }
     }
-    return this.#failure !== null && batches.length === 0 ? this.take(max) : batches
+    return this.#failure !== null && batches.length === 0 ? this.take(demand) : batches
   }
 
-  /** Takes up to `max` further records of a partition whose earlier records are still being processed. */
-  takeMore(position: Position, max: number): ReceivedRecord[] {
+  /** Whether a truncation or damage lies ahead, which must not be reported before the earlier records are processed. */
+  #needsIdle(position: Position, parts: readonly Fetched[]): boolean {
+    return parts.some(part => part.isRewind) || this.#suspects.get(position) === position.next
+  }
+
+  /** Returns the partitions whose records lie beyond the first `maxBytes` of memory. */
+  beyond(maxBytes: number): Position[] {
+    // The records of a partition keep their whole response in memory.
+    const responses = new Set<ArrayBufferLike>()
+    const positions: Position[] = []
+    let bytes = 0
+    for (const parts of this.#fetched.values()) {
+      // The reader reports a truncation only once.
+      if (bytes >= maxBytes && !parts.some(part => part.isRewind))
+        positions.push(this.#positions.get(parts[0]!.topic, parts[0]!.partition)!)
+      for (const { records } of parts) {
+        const { buffer, length } = records.batch.buffer
+        bytes += records.fetchedBytes - length + records.decompressedBytes
+        if (!responses.has(buffer)) bytes += buffer.byteLength
+        responses.add(buffer)
+      }
+    }
+    return positions
+  }
+
+  /** Takes further records of a partition whose earlier records are still being processed. */
+  takeMore(position: Position, room: Room): ReceivedRecord[] {
     const key = `${position.topic} ${position.partition}`
     const parts = this.#fetched.get(key)
     if (position.state !== 'owned' || parts === undefined || parts.some(part => part.isRewind)) return []
-    const records = this.#unpack(position, parts, max)
-    if (parts.length === 0) {
-      this.#fetched.delete(key)
-      this.#onEmptied(position)
-    }
+    const records = this.#unpack(position, parts, room)
+    if (parts.length === 0) this.#fetched.delete(key)
+    if (parts.length < maxParts) this.#onRoom(position)
     return records
   }
 
-  /** Takes up to `max` records of one partition out of `parts`. */
-  #unpack(position: Position, parts: Fetched[], max: number): ReceivedRecord[] {
+  /** Takes records of one partition out of `parts`, until they have used up the room. */
+  #unpack(position: Position, parts: Fetched[], room: Room): ReceivedRecord[] {
     const records: ReceivedRecord[] = []
     for (let part = parts[0]; part !== undefined; part = parts[0]) {
       // The offsets in a batch must ascend.
       if (part.isRewind === true && records.length > 0) break
       // If the topic was recreated, forget the committed offset, because it refers to the deleted topic.
       if (part.isRewind === true && part.epochs?.logId !== position.epochs.logId) position.committed = null
+      if (part.isRewind === true) position.gaps = null
       position.epochs = part.epochs ?? position.epochs
       try {
-        if (!unpack(part, position, records, max - records.length)) break
+        if (!unpack(part, position, records, room)) break
         parts.shift()
       } catch (error) {
         if (this.#suspects.get(position) === position.next)
@@ -140,14 +165,18 @@ export class Inbox {
   }
 }
 
-/** Appends up to `max` records to a list. Returns whether there are no more. */
+function isFull({ records, bytes }: Room): boolean {
+  return records <= 0 || bytes <= 0
+}
+
+/** Appends records to a list while there is room. Returns whether there are no more. */
 function unpack(
   { topic, partition, records: cursor }: Fetched,
   position: Position,
   records: ReceivedRecord[],
-  max: number,
+  room: Room,
 ): boolean {
-  for (let left = max; left > 0; left--) {
+  while (!isFull(room)) {
     if (!cursor.next()) {
       position.next = cursor.nextOffset
       return true
@@ -155,6 +184,8 @@ function unpack(
     const { offset, timestampMs, timestampType, key, value, headers } = cursor
     records.push({ topic, partition, offset, timestampMs, timestampType, key, value, headers })
     position.next = offset + 1
+    room.records--
+    room.bytes -= cursor.sizeBytes + recordOverheadBytes + headers.length * headerOverheadBytes
   }
   return false
 }

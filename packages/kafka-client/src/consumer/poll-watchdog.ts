@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '@vivarium/platform'
+import { defaultMaxPollIntervalMs } from './consumer-options.ts'
 import type { Position } from './progress/positions.ts'
 
 /** A piece of work on records, which begins when the program gets them. */
@@ -7,6 +8,8 @@ export interface Work {
   readonly positions: readonly Position[]
   /** Quarters of the timeout since the program got its present part; `resting` if it has none. */
   idleParts: number
+  /** False while the time goes to the consumer's own requests, such as the write of a dead letter. */
+  isInProgram: boolean
 }
 
 const partsOfLimit = 4
@@ -18,6 +21,8 @@ const resting = Number.NEGATIVE_INFINITY
  * application.
  */
 export class PollWatchdog {
+  limitMs = defaultMaxPollIntervalMs
+  #isEnforced = false
   readonly #clock: Clock
   readonly #changed: (hangs: boolean) => void
   readonly #work = new Set<Work>()
@@ -31,11 +36,12 @@ export class PollWatchdog {
     this.#changed = changed
   }
 
-  /** Sets how long the program may work on the same records. */
+  /** Sets how long the program may work on the same records. Without a limit, only `hangingCall` uses the default. */
   limit(ms: number | undefined): void {
+    this.limitMs = ms ?? defaultMaxPollIntervalMs
+    this.#isEnforced = ms !== undefined
     this.#timer?.cancel()
-    this.#timer =
-      ms === undefined || this.#isClosed ? null : this.#clock.every(ms / partsOfLimit, () => this.#count())
+    this.#timer = this.#isClosed ? null : this.#clock.every(this.limitMs / partsOfLimit, () => this.#count())
   }
 
   close(): void {
@@ -44,7 +50,7 @@ export class PollWatchdog {
   }
 
   begin(positions: readonly Position[]): Work {
-    const work = { positions, idleParts: 0 }
+    const work = { positions, idleParts: 0, isInProgram: true }
     this.#work.add(work)
     return work
   }
@@ -68,9 +74,14 @@ export class PollWatchdog {
     return this.#isStuck
   }
 
+  /** Work that has exceeded the limit in the program's own code. */
+  get hangingCall(): Work | undefined {
+    return this.#work.values().find(work => hangs(work) && work.isInProgram)
+  }
+
   /** Whether the program hangs with records of this partition. */
   isStuckIn(position: Position): boolean {
-    return [...this.#work].some(work => hangs(work) && work.positions.includes(position))
+    return this.#isStuck && [...this.#work].some(work => hangs(work) && work.positions.includes(position))
   }
 
   #count(): void {
@@ -79,7 +90,7 @@ export class PollWatchdog {
   }
 
   #compare(): void {
-    const isStuck = [...this.#work].some(hangs)
+    const isStuck = this.#isEnforced && [...this.#work].some(hangs)
     if (isStuck === this.#isStuck) return
     this.#isStuck = isStuck
     this.#changed(isStuck)

@@ -2,9 +2,11 @@ import { errorCode, offsetForLeaderEpoch, ZERO_UUID } from '@vivarium/kafka-prot
 import { byTopic } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Lane } from '../cluster/connection-pool.ts'
-import { ServerError } from '../common/errors.ts'
+import { offsetsOf } from '../cluster/log-offsets.ts'
+import { KafkaError, ServerError } from '../common/errors.ts'
 import type { TopicPartition } from '../common/records.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
+import type { TransactionWait } from './open-transactions.ts'
 
 /** An offset that comes after all records which were acknowledged before a time. */
 export interface KnownEnd {
@@ -42,6 +44,7 @@ export interface Reading extends TopicPartition {
    * while fetches work normally.
    */
   starvedSinceMs: number | null
+  transactionWait: TransactionWait | null
 }
 
 export function newReading(
@@ -61,6 +64,7 @@ export function newReading(
     replicaActiveMs: 0,
     knownEnd: null,
     starvedSinceMs: null,
+    transactionWait: null,
     missingSinceMs: nowMs,
   }
 }
@@ -114,12 +118,15 @@ export function noteReplica(
 const starvationMs = 10_000
 
 /**
- * Tracks how long fetches have returned no records although the partition has unread records. Returns true
- * once that has lasted longer than `starvationMs`.
+ * Tracks how long fetches have returned no records although the partition has unread records. Returns a
+ * warning once that has lasted longer than `starvationMs`.
  */
-export function noteStarvation(reading: Reading, isStarved: boolean, nowMs: number): boolean {
+export function noteStarvation(reading: Reading, isStarved: boolean, nowMs: number): KafkaError | null {
   reading.starvedSinceMs = isStarved ? (reading.starvedSinceMs ?? nowMs) : null
-  return nowMs - (reading.starvedSinceMs ?? nowMs) > starvationMs
+  if (nowMs - (reading.starvedSinceMs ?? nowMs) <= starvationMs) return null
+  return new KafkaError(
+    `the broker has ${reading.topic}-${reading.partition} at offset ${reading.position}, but does not deliver it; check its remote storage and this client's quota`,
+  )
 }
 
 /** Whether the leader must choose the replica to read from again (KIP-392). */
@@ -185,4 +192,25 @@ export async function validate(
       else if (endOffset >= 0) validation.commonEnd = Math.min(position, endOffset, epochs.endOf(leaderEpoch))
     }
   return [...validations.values()]
+}
+
+/** Finds the offset at which to continue if a position lies outside of its log. */
+export async function offsetInRange(
+  cluster: Cluster,
+  { topic, partition, position }: Reading,
+  beyondEnd: 'earliest' | 'latest',
+  isReadCommitted: boolean,
+): Promise<{ side: 'earliest' | 'latest'; offset: number; isAtEnd: boolean }> {
+  const offsetAt = async (at: typeof beyondEnd) =>
+    (await offsetsOf(cluster, [{ topic, partition }], at, at === 'latest' && isReadCommitted))[0]!.offset
+  const side = position < (await offsetAt('earliest')) ? 'earliest' : beyondEnd
+  const offset = await offsetAt(side)
+  return { side, offset, isAtEnd: side === 'latest' || (await offsetAt('latest')) <= offset }
+}
+
+/** The warning that a log has lost the records from `offset` on. */
+export function truncated({ topic, partition, position }: Reading, offset: number): KafkaError {
+  return new KafkaError(
+    `the log of ${topic}-${partition} was truncated, probably by an unclean leader election: the records that were read from offset ${offset} to ${position - 1} no longer exist; reading continues at ${offset}`,
+  )
 }

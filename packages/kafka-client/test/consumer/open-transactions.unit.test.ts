@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { GroupConsumer, TransactionalProducer } from '../../src/index.ts'
+import { GroupConsumer, Producer, TransactionalProducer } from '../../src/index.ts'
 import { PartitionReader } from '../../src/internal.ts'
 import { simulated } from '../simulated.ts'
 
@@ -43,5 +43,30 @@ test(
     await reader.poll(5_000)
     reader.close()
     assert.ok(scene.hasWarned(/continues at the latest offset, 2$/), scene.warnings.join('\n'))
+  }),
+)
+
+test(
+  'readers say that an open transaction holds them up, and are quiet once it has ended',
+  simulated(async scene => {
+    await scene.topicWith(topic, 10)
+    const producer = new TransactionalProducer(scene.cluster, { transactionalId: 't' })
+    await producer.send({ topic, value: 'open' })
+    await new Producer(scene.cluster).send(Array.from({ length: 90 }, () => ({ topic, value: 'later' })))
+    assert.equal((await scene.read(topic)).length, 10)
+    assert.match(
+      scene.warnings.splice(0).join(),
+      /stopped at an open transaction in orders-0 at offset 10, and has left up to 91 records unread/,
+    )
+    void new GroupConsumer(scene.cluster, { groupId: 'g', topics: [topic] }).eachRecord(() => {})
+    await scene.sleep(8_000)
+    assert.equal(scene.warnings.length, 0)
+    await scene.sleep(20_000)
+    assert.equal(scene.warnings.length, 1)
+    assert.match(scene.warnings.pop()!, /waits for an open transaction in orders-0 at offset 10.* 91 records/)
+    await producer.commit()
+    assert.equal((await scene.read(topic)).length, 101)
+    await scene.sleep(90_000)
+    assert.deepEqual(scene.warnings, [])
   }),
 )

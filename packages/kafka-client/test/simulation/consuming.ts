@@ -164,7 +164,8 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
   }
   if (chance.happens(0.5)) {
     void process.stopping.then(() => consumer.close())
-    return await consumer.eachRecord(handle, { retries: chance.pick([0, 20]), retryBackoffMs: 50 })
+    const orderBy = chance.pick(['partition', 'key'] as const)
+    return await consumer.eachRecord(handle, { orderBy, retries: chance.pick([0, 20]), retryBackoffMs: 50 })
   }
   while (!process.isStopping) {
     const records = await poll(process, consumer)

@@ -57,7 +57,11 @@ export async function depend(site: BrokerSite): Promise<number> {
       deadLetters,
     }
     if (chance.happens(0.5)) await consumer.eachBatch(handle, options)
-    else await consumer.eachRecord(record => handle([record]), options)
+    else
+      await consumer.eachRecord(record => handle([record]), {
+        ...options,
+        orderBy: chance.pick(['partition', 'key']),
+      })
   }
 
   const producer = new Producer(client)

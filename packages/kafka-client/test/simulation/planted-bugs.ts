@@ -30,6 +30,22 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     right: '!(await this.#state.hasExpired())',
     wrong: 'true',
   },
+  'with concurrency by key, commits the offset of a later record': {
+    file: `${client}/consumer/processing/key-window.ts`,
+    right: 'if (entry === this.#first) this.#first =',
+    wrong: 'this.#unfinished.delete(this.#first!)\n    this.#first =',
+  },
+  'with concurrency by key, skips the gaps of the last owner': {
+    file: `${client}/consumer/progress/gaps.ts`,
+    right: 'return this.#offsets.has(offset)',
+    wrong: 'return false',
+  },
+  'with concurrency by key, lets a record overtake a long queue of its key': {
+    file: `${client}/consumer/processing/key-window.ts`,
+    right: 'if (this.#keys.add(entry.keyId, entry)) runnable.push(entry)',
+    wrong:
+      'if (this.#keys.add(this.#keys.lengthOf(entry.keyId) > 2 ? null : entry.keyId, entry)) runnable.push(entry)',
+  },
   'never commits offsets at intervals': {
     file: `${client}/consumer/progress/offset-commits.ts`,
     right: 'this.#schedule = commits',

@@ -22,6 +22,7 @@ import { FollowedRecords } from './following.ts'
 import { keep, keptTopic } from './keeping.ts'
 import { lag, rackedTopic } from './lagging.ts'
 import { groupsWithPlainCommits, logsOf } from './logs.ts'
+import { keyedTopic, order } from './ordering.ts'
 import { pipeline, pipelinedTopic } from './pipelining.ts'
 import { narrowTopic, producing, SentRecords } from './producing.ts'
 import { recreate, recreatedTopic } from './recreating.ts'
@@ -54,6 +55,7 @@ const blamed = { topic: blamedTopic, run: blame }
 const specials: Readonly<Record<number, { topic: string; run(site: BrokerSite): Promise<number> }>> = {
   3: { topic: quietTopic, run: rest },
   4: { topic: pipelinedTopic, run: pipeline },
+  6: { topic: keyedTopic, run: order },
   7: { topic: jobsTopic, run: crash },
   8: unclean,
   10: { topic: recreatedTopic, run: recreate },
@@ -72,7 +74,7 @@ const specials: Readonly<Record<number, { topic: string; run(site: BrokerSite): 
  * the logs and the handled records are checked. Every tenth seed has unclean elections instead, which lose
  * acknowledged records. One in twenty each has crashing jobs, jobs that never succeed, a lagging preferred replica, a recreated
  * cluster, long outages of a handler's database, bursts of records that nobody awaits, several batches in
- * flight, or quiet weeks. One in ten has a worker that is refused and stopped.
+ * flight, concurrency by key, or quiet weeks. One in ten has a worker that is refused and stopped.
  */
 export async function live(seed: number): Promise<Outcome> {
   const world = new World(seed, ageOf(seed))

@@ -26,6 +26,8 @@ export interface Member {
 
 /** Applies partition assignments and revocations, and calls the application's rebalance callbacks. */
 export class Rebalancer {
+  /** Whether the consumer has ever had an assignment. */
+  hasAssigned = false
   readonly #context: ConsumerContext
   readonly #fetcher: Fetcher
   readonly #commits: OffsetCommits
@@ -70,6 +72,7 @@ export class Rebalancer {
     // Commit the start offsets. Otherwise a group that starts at the log end and reads no record would skip
     // the records that are written while the group is stopped.
     if (open.length > 0 && options.commits !== false) this.#commits.inBackground()
+    this.hasAssigned = true
     events.rebalanced('assigned', partitions)
     let isOver = false
     try {

@@ -102,6 +102,14 @@ export class Failures {
     return this.#partitions.get(`${topic} ${partition}`)!.records.get(offset)!
   }
 
+  /** Marks one record as processed. */
+  forget(record: ReceivedRecord): void {
+    if (this.#partitions.size === 0) return
+    const key = `${record.topic} ${record.partition}`
+    const known = this.#partitions.get(key)
+    if (known?.records.delete(record.offset) && known.records.size === 0) this.#partitions.delete(key)
+  }
+
   /** Marks all records before this offset as processed. */
   clear({ topic, partition }: TopicPartition, offset: number): void {
     if (this.#partitions.size === 0) return

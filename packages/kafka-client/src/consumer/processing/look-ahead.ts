@@ -1,4 +1,5 @@
 import type { ReceivedRecord } from '../../common/records.ts'
+import type { Room } from '../demand.ts'
 
 /** A held partition buffers no further records once it has reached either limit. */
 const maxRecords = 1_000
@@ -21,7 +22,7 @@ export function overtakers(unprocessed: readonly ReceivedRecord[]): ReceivedReco
 }
 
 /** Returns how many more records a held partition may buffer in its search for a probe. */
-export function roomBehind(buffered: readonly ReceivedRecord[]): number {
+export function roomBehind(buffered: readonly ReceivedRecord[]): Room {
   const bytes = buffered.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + (value?.length ?? 0), 0)
-  return bytes < maxBytes ? Math.max(0, maxRecords - buffered.length) : 0
+  return { records: maxRecords - buffered.length, bytes: maxBytes - bytes }
 }

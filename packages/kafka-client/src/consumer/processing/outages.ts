@@ -14,6 +14,8 @@
  * which is why later records of the same partition also serve as probes. If the application has a health check,
  * that check takes their place, and no record overtakes another.
  *
+ * With concurrency by key, each record has a hold of its own, and the records of other keys serve as probes.
+ *
  * Invariants:
  * - A record overtakes a held record only right after the held record has failed again, and never overtakes
  *   a record with the same key.
@@ -24,7 +26,7 @@ import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import { type BreakerAttempt, CircuitBreaker, maxPauses, type Verdict } from '../../common/circuit-breaker.ts'
 import { NonRetriableError } from '../../common/errors.ts'
-import type { ReceivedRecord, TopicPartition } from '../../common/records.ts'
+import type { ReceivedRecord } from '../../common/records.ts'
 import type { ConsumerContext } from '../context.ts'
 import type { Position } from '../progress/positions.ts'
 import type { Failures } from './failures.ts'
@@ -34,6 +36,8 @@ import type { ConsumerBreakerLimits } from './options.ts'
 
 /** A record that has probed this often without a verdict is named in the log. */
 const probesBeforeWarning = 5
+/** With concurrency by key, at most this many new records probe in one round. */
+const maxProbesByKey = 8
 
 /** The state of a record that has exhausted its retries. */
 export interface Hold {
@@ -44,6 +48,8 @@ export interface Hold {
   readonly probes: number
   /** Null while the record waits. */
   verdict: Verdict | null
+  /** Resolves when the breaker has given its verdict. */
+  readonly decided: Promise<void>
   /** Whether a later record of the partition should probe now. */
   wantsProbe: boolean
   /** Whether the partition has no record left that could probe for the first time. */
@@ -70,17 +76,20 @@ export class Outages {
   readonly #failures: Failures
   readonly #breaker: CircuitBreaker
   readonly #healthChecks: HealthChecks | null
+  readonly #isByKey: boolean
+  /** By `#keyOf`. */
   readonly #partitions = new Map<string, TroubledPartition>()
   /** The timestamps of successful probes, by offset. After a log truncation, an offset alone is ambiguous. */
   readonly #processedEarly = new WeakMap<Position, Map<number, number>>()
   #calls = 0
   #newestSuccess = 0
 
-  constructor(context: ConsumerContext, failures: Failures, limits: ConsumerBreakerLimits) {
+  constructor(context: ConsumerContext, failures: Failures, limits: ConsumerBreakerLimits, isByKey: boolean) {
+    this.#isByKey = isByKey
     this.#context = context
     this.#failures = failures
-    // Probes need no limit, because each partition stops at its first failing record.
-    this.#breaker = new CircuitBreaker(limits, Number.POSITIVE_INFINITY, {
+    // In partition order, probes need no limit, because each partition stops at its first failing record.
+    this.#breaker = new CircuitBreaker(limits, isByKey ? maxProbesByKey : Number.POSITIVE_INFINITY, {
       after: (ms, task) => context.cluster.clock.after(ms, task),
       onChange: () => {
         void this.#healthChecks?.probe()
@@ -96,7 +105,7 @@ export class Outages {
 
   /** Calls the handler for the records from `first` on, and reports a success to the breaker. */
   async observe(first: ReceivedRecord, handle: () => unknown): Promise<void> {
-    const earlier = this.#partitions.get(partitionKey(first))?.failed.get(first.offset)
+    const earlier = this.#partitions.get(this.#keyOf(first))?.failed.get(first.offset)
     const attempt = this.#breaker.begin(earlier?.attempt ?? null)
     const call = ++this.#calls
     try {
@@ -138,20 +147,29 @@ export class Outages {
       pauses: verdict === null || verdict === 'probe' ? pauses : pauses + 1,
       probes: verdict === 'probe' ? probes + 1 : 0,
       verdict: null,
+      decided: this.#breaker.hold(attempt, error).then(next => {
+        hold.verdict ??= next
+        this.#context.changes.notify()
+      }),
       wantsProbe: verdict === 'probe' && this.#healthChecks === null,
       isStarved: false,
     }
     partition.hold = hold
     this.#failures.forgive(record)
-    void this.#breaker.hold(attempt, error).then(next => {
-      hold.verdict ??= next
-      this.#context.changes.notify()
-    })
+  }
+
+  /** With concurrency by key: whether a record may have its first attempt now. */
+  get admitsNewRecord(): boolean {
+    return !this.#breaker.isPaused || this.#wantsRecordAsProbe
+  }
+
+  get #wantsRecordAsProbe(): boolean {
+    return this.#healthChecks === null && this.#breaker.wantsProbe
   }
 
   holdOf(record: ReceivedRecord): Hold | null {
     if (this.#partitions.size === 0) return null
-    const hold = this.#partitions.get(partitionKey(record))?.hold
+    const hold = this.#partitions.get(this.#keyOf(record))?.hold
     return hold?.offset === record.offset ? hold : null
   }
 
@@ -208,17 +226,25 @@ export class Outages {
     if (partition.failed.size === 0) this.forget(position)
   }
 
-  /** Drops the hold of a partition that was revoked or paused. Its verdict would be outdated by its return. */
-  forget(partition: TopicPartition): void {
-    this.#partitions.delete(partitionKey(partition))
+  /**
+   * Drops the hold of a partition that was revoked or paused. Its verdict would be outdated by its return. With
+   * concurrency by key, it takes a record.
+   */
+  forget(holder: Position | ReceivedRecord): void {
+    if (this.#partitions.size > 0) this.#partitions.delete(this.#keyOf(holder))
   }
 
   stop(): void {
     this.#breaker.stop()
   }
 
-  #troubled(partition: TopicPartition): TroubledPartition {
-    return getOrInsert(this.#partitions, partitionKey(partition), () => ({
+  #keyOf(holder: Position | ReceivedRecord): string {
+    const key = partitionKey(holder)
+    return this.#isByKey && 'offset' in holder ? `${key} ${holder.offset}` : key
+  }
+
+  #troubled(holder: Position | ReceivedRecord): TroubledPartition {
+    return getOrInsert(this.#partitions, this.#keyOf(holder), () => ({
       failed: new Map(),
       hold: null,
       lastProbeOffset: -1,
@@ -228,11 +254,13 @@ export class Outages {
 
   /** Whether no new probe is left, and each held record has failed both before and after a successful call. */
   #isStarved(): boolean {
+    // The round is over, so a probe that is still wanted has found no record.
+    const isStarved = (hold: Hold) => (this.#isByKey ? this.#wantsRecordAsProbe : hold.isStarved)
     return this.#partitions
       .values()
       .every(
         ({ hold, failed }) =>
-          hold === null || (hold.isStarved && failed.get(hold.offset)!.callsBefore < this.#newestSuccess),
+          hold === null || (isStarved(hold) && failed.get(hold.offset)!.callsBefore < this.#newestSuccess),
       )
   }
 }

@@ -54,6 +54,11 @@ export class PartitionTask {
     this.#endOffset = endOffset
   }
 
+  /** The offset before which its records are processed. */
+  get offset(): number {
+    return this.#offset
+  }
+
   get isDone(): boolean {
     return this.#index === this.#records.length
   }
@@ -106,7 +111,7 @@ export class PartitionTask {
   }
 }
 
-function retriesExhausted(
+export function retriesExhausted(
   { topic, partition, offset }: ReceivedRecord,
   failures: number,
   cause: Error,

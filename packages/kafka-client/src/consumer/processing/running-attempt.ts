@@ -26,6 +26,7 @@ export class RunningAttempt implements BatchAttempt {
 
   constructor(loop: Loop, position: Position, nextOffset: number, failures: number, work: Work) {
     work.idleParts = 0
+    work.isInProgram = true
     this.#work = work
     this.#loop = loop
     this.nextOffset = nextOffset
@@ -53,6 +54,11 @@ export class RunningAttempt implements BatchAttempt {
       throw new KafkaError('stopAt cannot be used with exactlyOnce, where a batch is processed as a whole')
     this.processedOffset = Math.min(Math.max(offset, this.#position.done), this.nextOffset)
     this.#stopOffset = offset
+  }
+
+  /** Notes that the consumer itself is working now, so that an outage of the brokers does not look like a hanging handler. */
+  leaveProgram(): void {
+    this.#work.isInProgram = false
   }
 
   /** Whether the handler has called `stopAt` with a lower offset. */

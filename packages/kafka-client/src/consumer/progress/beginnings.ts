@@ -3,7 +3,7 @@
  * had when the group began to read it. Later members use this number to tell which partitions have been added
  * since.
  */
-const text = /^began with (\d{1,9}) partitions$/
+const text = /^began with (\d{1,9}) partitions(?:$|; )/
 
 export function encodeBeginning(partitions: number | null): string {
   return partitions === null ? '' : `began with ${partitions} partitions`

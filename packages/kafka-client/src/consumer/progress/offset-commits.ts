@@ -10,6 +10,7 @@ import type { Membership, PartitionOffset, TopicPartition } from '../../common/r
 import { settlesWithin } from '../../common/timeouts.ts'
 import type { ConsumerContext } from '../context.ts'
 import { CommitSchedule } from './commit-schedule.ts'
+import { gapsTextIn } from './gaps.ts'
 import { nameOf, type Position, type Positions } from './positions.ts'
 
 /**
@@ -225,10 +226,24 @@ export class OffsetCommits {
       this.#positions.committed(written)
       this.#context.events.committed(written, null)
       this.#context.events.committed(left, error)
-      if (error !== null) throw error
+      if (error === null) return
+      throw explicit === undefined && this.#givesUpGaps(left, error)
+        ? new KafkaError(error.message, { isRetriable: true, cause: error })
+        : error
     })
     this.#last = commit.catch(() => {})
     return commit
+  }
+
+  /** Commits only plain offsets from now on, if the brokers allow too little metadata. */
+  #givesUpGaps(refused: readonly PartitionOffset[], error: Error): boolean {
+    const isTooLarge = error instanceof ServerError && error.code === errorCode.OFFSET_METADATA_TOO_LARGE
+    if (!isTooLarge || refused.every(({ metadata }) => gapsTextIn(metadata) === '')) return false
+    this.#positions.commitsGaps = false
+    this.#context.events.warn(
+      "the brokers refuse the list of records that were processed out of order, so a restart will repeat those; raise the brokers' offset.metadata.max.bytes to 4096",
+    )
+    return true
   }
 }
 

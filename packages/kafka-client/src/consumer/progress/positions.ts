@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import type { EpochOffset } from '../../cluster/group-offsets.ts'
 import { KafkaError } from '../../common/errors.ts'
 import type { PartitionOffset, TopicPartition } from '../../common/records.ts'
@@ -5,6 +6,7 @@ import { byPartition } from '../../common/records.ts'
 import type { LateStart } from '../late-starts.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
 import { decodeBeginning, encodeBeginning } from './beginnings.ts'
+import { Gaps, gapsTextIn } from './gaps.ts'
 
 /** The offsets of a position whose partition has been unavailable since it was assigned. */
 export const unknownOffset = -1
@@ -12,6 +14,8 @@ export const unknownOffset = -1
 /** The offset at which to start a partition. With `unknownOffset`, `lateStart` says how to look it up. */
 export interface Start extends PartitionOffset {
   lateStart?: LateStart
+  gaps?: Gaps | null
+  committedGaps?: string
 }
 
 /** Progress of a consumer in a partition. All offsets are those of the next record. */
@@ -22,6 +26,10 @@ export interface Position extends TopicPartition {
   done: number
   /** The group's committed offset as far as this consumer knows; null if there is none. */
   committed: number | null
+  /** The records beyond `done` that are processed; null unless records have been processed by key. */
+  gaps: Gaps | null
+  /** The text of the gaps in the metadata of the committed offset. */
+  committedGaps: string
   /**
    * The offset at which this consumer began to read the partition. If records must be redelivered and the
    * group has no committed offset, reading restarts here.
@@ -53,6 +61,8 @@ export interface Position extends TopicPartition {
  * position and reprocesses no record.
  */
 export class Positions {
+  /** False once the brokers have refused the size of such metadata. */
+  commitsGaps = true
   readonly #positions = new Map<string, Position>()
   /** Partitions that must restart from their committed offset if they are assigned to this consumer again. */
   readonly #toRepeat = new Set<string>()
@@ -82,6 +92,13 @@ export class Positions {
     return this.all.filter(({ state }) => state !== 'gone')
   }
 
+  /** The length of `held`. */
+  get heldCount(): number {
+    let count = 0
+    for (const { state } of this.#positions.values()) if (state !== 'gone') count++
+    return count
+  }
+
   /**
    * Adds newly assigned partitions, whose committed offsets are in `committed`. Returns the partitions that
    * still need a start offset, because the group has no committed offset and this consumer has no earlier
@@ -93,7 +110,9 @@ export class Positions {
       const position = this.get(topic, partition)
       const { offset = null, metadata, lastEpoch = -1 } = offsets.get(`${topic} ${partition}`) ?? {}
       const repeats = this.#toRepeat.delete(`${topic} ${partition}`)
-      if (position !== undefined && position.committed === offset && !(repeats && offset !== null)) {
+      const committedGaps = gapsTextIn(metadata)
+      const isUnchanged = position?.committed === offset && position.committedGaps === committedGaps
+      if (isUnchanged && !(repeats && offset !== null)) {
         if (repeats) this.start({ topic, partition, offset: position.first }, null)
         else position.state = 'owned'
         return false
@@ -101,7 +120,14 @@ export class Positions {
       if (offset === null) return true
       // Metadata of other clients belongs only to their offset.
       this.start(
-        { topic, partition, offset, metadata: encodeBeginning(decodeBeginning(metadata)) },
+        {
+          topic,
+          partition,
+          offset,
+          metadata: encodeBeginning(decodeBeginning(metadata)),
+          gaps: Gaps.decode(committedGaps, offset),
+          committedGaps,
+        },
         offset,
         LeaderEpochs.endingAt(offset, lastEpoch),
       )
@@ -118,7 +144,7 @@ export class Positions {
 
   /** Starts a partition at an offset. Replaces its old position. */
   start(
-    { topic, partition, offset, metadata, lateStart }: Start,
+    { topic, partition, offset, metadata, lateStart, gaps = null, committedGaps }: Start,
     committed: number | null,
     epochs = new LeaderEpochs(),
   ): Position {
@@ -136,6 +162,8 @@ export class Positions {
       next: offset,
       done: offset,
       committed,
+      gaps,
+      committedGaps: committedGaps ?? before?.committedGaps ?? '',
       epochs,
       endOffset: before?.endOffset ?? null,
       metadata: metadata ?? before?.metadata ?? '',
@@ -182,15 +210,21 @@ export class Positions {
    * that they can be committed again before old brokers expire them.
    */
   uncommitted(all = false): EpochOffset[] {
-    return this.held
-      .filter(({ done, committed }) => done !== unknownOffset && (all || done !== committed))
-      .map(position => offsetAt(position, position.done))
+    return this.held.flatMap(position => {
+      const { done, committed, committedGaps } = position
+      const gaps = (this.commitsGaps && position.gaps?.encode(done)) || ''
+      if (done === unknownOffset || !(all || done !== committed || gaps !== committedGaps)) return []
+      const metadata = [position.metadata, gaps].filter(part => part !== '').join('; ')
+      return [{ ...offsetAt(position, done), metadata }]
+    })
   }
 
   committed(positions: readonly PartitionOffset[]): void {
-    for (const { topic, partition, offset } of positions) {
+    for (const { topic, partition, offset, metadata } of positions) {
       const position = this.get(topic, partition)
-      if (position !== undefined) position.committed = offset
+      if (position === undefined) continue
+      position.committed = offset
+      position.committedGaps = gapsTextIn(metadata)
     }
   }
 }
@@ -206,7 +240,11 @@ export function offsetAt({ topic, partition, metadata, epochs }: Position, offse
  */
 export function signalOf(position: Position): AbortSignal {
   if (position.state === 'gone') return AbortSignal.abort()
-  position.abort ??= new AbortController()
+  if (position.abort === null) {
+    position.abort = new AbortController()
+    // With concurrency by key, many calls listen to the signal of their partition.
+    setMaxListeners(0, position.abort.signal)
+  }
   return position.abort.signal
 }
 
