@@ -534,6 +534,7 @@ export declare class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDispo
     commit(offsets?: readonly PartitionOffset[]): Promise<void>;
     get lostPartitions(): readonly $kafka_protocol.TopicPartition[];
     get groupMetadata(): Membership | null;
+    get health(): Health;
     get lag(): PartitionLag[];
     giveBack(records: readonly ReceivedRecord<unknown, unknown>[]): void;
     get assignment(): $kafka_protocol.TopicPartition[];
@@ -892,6 +893,7 @@ export interface ProcessTrace extends GroupEvent {
     run: () => unknown;
 }
 export interface ProcessingOptions {
+    orderBy?: 'partition' | 'key';
     concurrency?: number;
     retries?: number;
     retryBackoffMs?: number;
@@ -1308,7 +1310,7 @@ export declare function instrumentWithPrometheus(prom: PromClient, registry?: Re
 export declare const int32: Format<number>;
 export declare const int64: Format<number>;
 export declare function json<T>(schema?: Schema<T>): Format<T>;
-export declare function jsonSchema<T = never, const S extends object = object>(registry: SchemaRegistry, subject: string, schema: S): Format<[T] extends [never] ? JsonSchemaValue<S> : T>;
+export declare function jsonSchema<T = never, const S extends object = object>(registry: SchemaRegistry, subject: string, schema: S): Format<[T] extends [never] ? (S extends Schema<infer Output> ? Output : JsonSchemaValue<S>) : T>;
 export declare const kafkaLogs: Topic<string, LogRecord>;
 export declare const kafkaMetrics: Topic<string, KafkaMetricsRecord>;
 export declare function partitionOf(key: Uint8Array, partitionCount: number): number;

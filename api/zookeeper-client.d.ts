@@ -1,6 +1,10 @@
 import * as $bytes from './bytes.js';
 import * as $platform from './platform.js';
 import * as $zookeeper_protocol from './zookeeper-protocol.js';
+export interface Ancestor {
+    readonly path: string;
+    readonly acl: readonly $zookeeper_protocol.Acl[];
+}
 export interface ClientAccess {
     readonly sasl: $zookeeper_protocol.Credentials | null;
     readonly kerberos?: $platform.KerberosOptions;
@@ -17,6 +21,7 @@ export interface CreateOptions {
     acl?: readonly $zookeeper_protocol.Acl[] | undefined;
     ttlMs?: number | undefined;
     parents?: boolean | 'container' | undefined;
+    isOfRecipe?: boolean | undefined;
 }
 export type Data = Buffer | string | null;
 export interface Deadline {
@@ -26,7 +31,7 @@ export interface Deadline {
 export type Defaults = Record<string, Setting | object>;
 export interface DependentBody {
     readonly parents: readonly string[];
-    encode(open: OpenParents): Buffer;
+    encode(parents: Parents): Buffer;
 }
 export declare class Held implements AsyncDisposable {
     readonly token: bigint;
@@ -50,7 +55,6 @@ export declare class MultiError extends $zookeeper_protocol.ZooKeeperError {
     constructor(errors: readonly number[], operations: readonly Operation[]);
 }
 export type NodeEvent = 'NodeCreated' | 'NodeDeleted' | 'NodeDataChanged' | 'NodeChildrenChanged';
-export type OpenParents = ReadonlyMap<string, boolean>;
 export type Operation = {
     op: 'create';
     path: string;
@@ -58,6 +62,7 @@ export type Operation = {
     mode?: CreateOptions['mode'];
     acl?: readonly $zookeeper_protocol.Acl[];
     ttlMs?: number;
+    isOfRecipe?: boolean | undefined;
 } | {
     op: 'delete';
     path: string;
@@ -77,6 +82,7 @@ export interface OperationResult {
     path: string;
     stat: $zookeeper_protocol.Stat | null;
 }
+export type Parents = ReadonlyMap<string, Ancestor>;
 export declare class Presence implements AsyncDisposable {
     readonly path: string;
     private constructor();

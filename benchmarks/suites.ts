@@ -9,6 +9,7 @@ import * as kafka from './suites/kafka.ts'
 import * as sizes from './suites/large-cluster/sizes.ts'
 import * as controller from './suites/large-cluster/takeover.ts'
 import * as logs from './suites/logs.ts'
+import * as memory from './suites/memory.ts'
 import * as nexmark from './suites/nexmark.ts'
 import * as recovery from './suites/recovery.ts'
 import * as scale from './suites/scale.ts'
@@ -36,6 +37,7 @@ export const suites: Readonly<Record<string, Suite>> = {
   Streams: { parts: [streams.measure], downloads: { apache: 'kafka-streams' } },
   Nexmark: { parts: [nexmark.measure], downloads: { apache: 'kafka-streams' }, method: nexmark.method },
   Clients: { parts: [clients.measure], method: clients.method },
+  Memory: { parts: [memory.measure], method: memory.method },
   Interfaces: { parts: interfaces.parts, downloads: apache, method: interfaces.method },
   Logs: { parts: [logs.measure], method: logs.method },
   Recovery: { parts: [recovery.measure], method: recovery.method },

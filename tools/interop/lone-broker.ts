@@ -29,10 +29,17 @@ const settingsOfAll = [
 /** A cluster with one broker: Apache's in any version, or ours. Disposing of it kills the broker. */
 export class LoneBroker implements AsyncDisposable {
   readonly address: string
-  readonly #process: ServerProcess
+  #process: ServerProcess
+  readonly #launch: () => Promise<ServerProcess>
   readonly #parts: AsyncDisposableStack
 
-  private constructor(port: number, server: ServerProcess, parts: AsyncDisposableStack) {
+  private constructor(
+    port: number,
+    server: ServerProcess,
+    launch: () => Promise<ServerProcess>,
+    parts: AsyncDisposableStack,
+  ) {
+    this.#launch = launch
     this.#process = server
     this.address = `127.0.0.1:${port}`
     this.#parts = parts
@@ -53,10 +60,20 @@ export class LoneBroker implements AsyncDisposable {
     const lines = [...own, `log.dirs=${join(folder, 'logs')}`, ...settingsOfAll, ...more]
     await writeFile(settings, lines.join('\n'))
     if (isWithoutZooKeeper) await formatStorage(kind, settings, { isStandalone: true })
-    const server = launchBroker(kind, settings, jvmFlags)
-    parts.defer(() => server.stop())
-    await untilStarted(server, 'the broker', () => accepts(port))
-    return new LoneBroker(port, server, parts.move())
+    let server: ServerProcess | undefined
+    parts.defer(() => server?.stop())
+    const launch = async () => {
+      server = launchBroker(kind, settings, jvmFlags)
+      await untilStarted(server, 'the broker', () => accepts(port))
+      return server
+    }
+    return new LoneBroker(port, await launch(), launch, parts.move())
+  }
+
+  /** Shuts the broker down gracefully, and starts it again. */
+  async restart(): Promise<void> {
+    await this.#process.stop('SIGTERM')
+    this.#process = await this.#launch()
   }
 
   /** CPU time that it has used. */

@@ -5,7 +5,7 @@ import type { ConsumerSettings } from './consumer-options.ts'
 import { defaultFetchMaxBytes } from './fetch-options.ts'
 import type { Position } from './progress/positions.ts'
 
-/** What may still be taken. The last record may exceed the bytes, so that a record of any size can be read. */
+/** The records and bytes that may still be taken. The last record may exceed the bytes, so that a record of any size can be read. */
 export interface Room {
   records: number
   bytes: number

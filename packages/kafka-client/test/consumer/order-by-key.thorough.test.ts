@@ -299,6 +299,19 @@ test(
 )
 
 test(
+  'closing the client ends the loop, also while the circuit breaker holds all records back',
+  simulated(async scene => {
+    await write(scene, 1_000, () => null)
+    const cluster = scene.connect()
+    const consumer = new GroupConsumer(cluster, { groupId: 'g', topics: [topic] })
+    const circuitBreaker = { healthCheck: () => false }
+    const loop = consumer.eachRecord(fail, { orderBy: 'key', retries: 0, circuitBreaker })
+    await scene.sleep(5_000)
+    await Promise.all([assert.rejects(loop, /the client is closed/), cluster.close()])
+  }),
+)
+
+test(
   'if the brokers allow little metadata, plain offsets are committed, with a warning',
   simulated(
     async scene => {

@@ -32,8 +32,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
   },
   'with concurrency by key, commits the offset of a later record': {
     file: `${client}/consumer/processing/key-window.ts`,
-    right: 'if (entry === this.#first) this.#first =',
-    wrong: 'this.#unfinished.delete(this.#first!)\n    this.#first =',
+    right: 'return this.#first?.record.offset ?? this.position.next',
+    wrong: 'return this.position.next',
   },
   'with concurrency by key, skips the gaps of the last owner': {
     file: `${client}/consumer/progress/gaps.ts`,

@@ -85,6 +85,8 @@ export class Attempts {
   }
 
   countFailure(records: readonly ReceivedRecord[], error: Error): void {
+    // The error is kept for the dead letter. Until V8 has formatted its stack, that keeps the call's records in memory.
+    const stack = stackWithCauses(error)
     const attempt = this.failures.add(records, error, this.#context.cluster.clock.monotonicMs())
     if (this.outages?.holdOf(records[0]!)?.verdict === 'probe') return this.warnOfOutage(error)
     const { topic, partition, offset } = records[0]!
@@ -92,7 +94,7 @@ export class Attempts {
     this.#context.events.warn(
       `attempt ${attempt} with ${subject} of ${topic}-${partition} at offset ${offset} has failed: ${messageWithCauses(error)}`,
       error,
-      attempt === 1 ? stackWithCauses(error) : undefined,
+      attempt === 1 ? stack : undefined,
     )
   }
 

@@ -89,23 +89,32 @@ export class KeyScheduler {
   }
 
   get wantsRecords(): boolean {
-    return this.#fresh.length < this.#concurrency
+    // The loop learns of the consumer's failure by asking for records.
+    return this.#fresh.length < this.#concurrency || this.#fetcher.failure !== null
   }
 
-  readonly demand: Demand = { partitions: 1, roomIn: position => this.#roomIn(position), isBusy: () => false }
+  get demand(): Demand {
+    const { options, positions } = this.#context
+    let shareBytes: number | undefined
+    const shareOfPartition = () => (shareBytes ??= budgetBytesOf(options) / positions.heldCount)
+    return {
+      partitions: 1,
+      roomIn: position => this.#roomIn(position, shareOfPartition),
+      isBusy: () => false,
+    }
+  }
 
   /**
    * All partitions draw on one budget. If hot keys have used that up, each partition still gets its share of a second
    * one, so that the other partitions go on.
    */
-  #roomIn(position: Position): Room | null {
+  #roomIn(position: Position, shareOfPartition: () => number): Room | null {
     const window = this.#lanes.get(partitionKey(position))?.window
     if (window !== undefined && window.position !== position) return null
-    const { options, positions } = this.#context
-    const budgetBytes = budgetBytesOf(options)
+    const budgetBytes = budgetBytesOf(this.#context.options)
     const records = Math.max(minPortionRecords, this.#concurrency)
     if (this.#bytes < budgetBytes) return { records, bytes: maxPortionBytes }
-    const shareBytes = budgetBytes / positions.heldCount
+    const shareBytes = shareOfPartition()
     if (this.#bytes >= 2 * budgetBytes || (window?.bytes ?? 0) >= shareBytes) return null
     return { records, bytes: Math.min(maxPortionBytes, shareBytes) }
   }

@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import { checkOffset } from '../../common/checks.ts'
 import { KafkaError } from '../../common/errors.ts'
 import type { ConsumerContext } from '../context.ts'
@@ -36,7 +37,11 @@ export class RunningAttempt implements BatchAttempt {
   }
 
   get signal(): AbortSignal {
-    this.#signal ??= signalOf(this.#position)
+    if (this.#signal === null) {
+      this.#signal = signalOf(this.#position)
+      // With concurrency by key, many calls listen to the signal of their partition.
+      setMaxListeners(0, this.#signal)
+    }
     return this.#signal
   }
 

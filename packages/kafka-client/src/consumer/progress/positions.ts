@@ -1,4 +1,3 @@
-import { setMaxListeners } from 'node:events'
 import type { EpochOffset } from '../../cluster/group-offsets.ts'
 import { KafkaError } from '../../common/errors.ts'
 import type { PartitionOffset, TopicPartition } from '../../common/records.ts'
@@ -240,11 +239,7 @@ export function offsetAt({ topic, partition, metadata, epochs }: Position, offse
  */
 export function signalOf(position: Position): AbortSignal {
   if (position.state === 'gone') return AbortSignal.abort()
-  if (position.abort === null) {
-    position.abort = new AbortController()
-    // With concurrency by key, many calls listen to the signal of their partition.
-    setMaxListeners(0, position.abort.signal)
-  }
+  position.abort ??= new AbortController()
   return position.abort.signal
 }
 
