@@ -23,6 +23,7 @@ export interface AbortedTransaction {
 const maxBatchBytes = 256 * 1024 * 1024
 const noHeaders: readonly Header[] = []
 const noBytes = Buffer.alloc(0)
+const noBatches = new BatchCursor(noBytes)
 
 /**
  * Iterates over fetched records without creating an object per record. `next` advances to the next record,
@@ -46,11 +47,11 @@ export class RecordCursor {
   /** The offset to fetch next: after the last complete batch. */
   readonly nextOffset: number
   readonly #from: number
-  readonly #batches: BatchCursor
+  #batches: BatchCursor
   /** Aborted transactions that start at later records, in order. */
   readonly #aborted: AbortedTransaction[]
   readonly #abortedProducers = new Set<number>()
-  readonly #decompressed: Decompressed | undefined
+  #decompressed: Decompressed | undefined
   /** Offset of the last readable record before the current one. */
   #soundOffset = -1
   #at = 0
@@ -85,11 +86,7 @@ export class RecordCursor {
    */
   next(): boolean {
     for (;;) {
-      if (this.#left === 0 && !this.#batches.next()) {
-        // Callers keep the cursors of a whole response, which must not each keep a decompressed batch.
-        this.buffer = noBytes
-        return false
-      }
+      if (this.#left === 0 && !this.#batches.next()) return this.#finish()
       try {
         if (this.#left === 0) this.#openBatch()
         while (this.#left > 0) {
@@ -101,6 +98,14 @@ export class RecordCursor {
         throw this.#leaveBatch(error as Error)
       }
     }
+  }
+
+  /** Frees the bytes. Callers keep finished cursors, and each would keep a decompressed batch and a whole response. */
+  #finish(): false {
+    this.buffer = noBytes
+    this.#batches = noBatches
+    this.#decompressed = undefined
+    return false
   }
 
   #leaveBatch(error: Error): Error {
@@ -152,7 +157,7 @@ export class RecordCursor {
   }
 
   get headers(): readonly Header[] {
-    if (this.buffer[this.#headersAt] === 0) return noHeaders
+    if (!this.buffer[this.#headersAt]) return noHeaders
     const reader = new ByteReader(this.buffer, this.#headersAt, this.#end)
     const count = reader.varint()
     if (count < 0 || count > reader.remaining) throw new MalformedBytesError(`a record with ${count} headers`)

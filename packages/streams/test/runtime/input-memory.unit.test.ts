@@ -61,3 +61,11 @@ test('tasks that are held back, or wait for a leader, do not keep others from re
     assert.ok(!queuesToPause(tasks, onlyOther).has(other!.queues[0]!))
   }
 })
+
+test('a finished cursor keeps no bytes, because its task keeps it as the last record', () => {
+  const queue = queueWith(compressed)
+  queue.open()
+  const cursor = queue.head!
+  queue.advance()
+  assert.deepEqual([cursor.fetchedBytes, cursor.buffer.length], [0, 0])
+})
