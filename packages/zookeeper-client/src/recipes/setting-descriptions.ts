@@ -59,7 +59,7 @@ async function merge(zk: ZooKeeper, path: string, own: Descriptions): Promise<vo
   if ([...own].every(([name, description]) => isDeepStrictEqual(entries[name], description))) return
   const data = JSON.stringify({ ...entries, ...Object.fromEntries(own) })
   const sibling = path + descriptionSuffix
-  if (version === null) await zk.create(sibling, data, { parents: 'container' })
+  if (version === null) await zk.create(sibling, data, { parents: 'container', isOfRecipe: true })
   else await zk.setData(sibling, data, version)
 }
 
