@@ -10,8 +10,8 @@ export const crashImages: Breaches = {
   'log-storage/src/log-writer.ts': [
     // Acknowledges what is only in the page cache.
     {
-      right: 'Math.min(this.#readableOffset, this.#recoverableOffset) :',
-      wrong: 'this.#readableOffset :',
+      right: '? Math.min(this.#readableOffset, this.#recoverableOffset)',
+      wrong: '? this.#readableOffset',
       ...afterCrashes,
     },
   ],

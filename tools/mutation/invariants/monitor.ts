@@ -189,8 +189,8 @@ export const monitor: Breaches = {
       title: 'had not read is counted once',
     },
     {
-      right: 'before.start - position',
-      wrong: 'start - position',
+      right: 'unreadBetween(now, position, before.start)',
+      wrong: 'unreadBetween(now, position, start)',
       test: 'monitor/test/rules/group-losses.unit.test.ts',
       title: 'is no loss before a second sample',
     },
@@ -221,8 +221,8 @@ export const monitor: Breaches = {
       title: 'unless a second broker is down',
     },
     {
-      right: 'if (isOnlyUnreachable(absence))',
-      wrong: 'if (false)',
+      right: 'if (absence.isUnseen || isOnlyUnreachable(absence))',
+      wrong: 'if (absence.isUnseen)',
       test: 'monitor/test/collect/stale-addresses.unit.test.ts',
       title: 'before the monitor can reach the previous broker',
     },

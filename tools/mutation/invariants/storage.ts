@@ -124,8 +124,8 @@ export const storage: Breaches = {
   ],
   'log-storage/src/segments/segment-info.ts': [
     {
-      right: 'Math.max(this.largestTimestampMs, this.changedMs)',
-      wrong: 'this.newestMs',
+      right: 'Math.max(timestampMs, arrivedMs)',
+      wrong: 'timestampMs',
       test: 'log-storage/test/damage.unit.test.ts',
       title: 'retention keeps recent records',
     },

@@ -118,7 +118,7 @@ export const zookeeper: Breaches = {
   ],
   'zookeeper-client/src/recipes/tree-mirror.ts': [
     {
-      right: '.filter(name => !isReceipt(name))',
+      right: '.filter(name => !isBookkeeping(name))',
       wrong: '',
       test: 'zookeeper-client/test/recipes-together.unit.test.ts',
       title: 'do not see the receipts of other recipes',
