@@ -109,6 +109,20 @@ test('pages get messages of the same size for thousands of groups and alerts, an
   assert.ok(JSON.stringify(large).length < JSON.stringify(messageAbout(50)).length * 1.1)
 })
 
+test('a critical alert is listed, however many warnings have its name', () => {
+  const s = state()
+  for (let index = 0; index < 50; index++) {
+    const severity = index === 25 ? 'critical' : 'warning'
+    s.setAlert(`${index}`, {
+      ...alert(`${index}`, 'firing'),
+      fingerprint: `${index}`,
+      severity,
+      startsAt: index,
+    })
+  }
+  assert.ok(summarize(s.takeUpdate(0)).alerts!.some(({ severity }) => severity === 'critical'))
+})
+
 test('the charts of the last minutes have a point every five seconds, and every change of the role', () => {
   const s = state()
   for (const [ts, cnt_latency, role] of [

@@ -2,7 +2,8 @@ import { existsSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { createInterface } from 'node:readline/promises'
 import { Writable } from 'node:stream'
-import { decodeJson } from '@vivarium/platform'
+import { checkUsersFile } from '@vivarium/dashboard/internal/users'
+import { ConfigError, decodeJson } from '@vivarium/platform'
 import { nodeDisk } from '@vivarium/platform/node'
 import { hashPassword } from '@vivarium/platform/passwords'
 import type { CommandIo } from '../io.ts'
@@ -90,8 +91,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       ...(options.has('sees-masked') && { seesMasked: true }),
     }
   }
-  await nodeDisk.makeDirectory(dirname(path))
-  await nodeDisk.replaceFile(path, `${JSON.stringify(content, null, 2)}\n`, { isSecret: true })
+  await write(path, content)
   const text =
     action === 'add'
       ? `Saved ${name} in ${path}, with ${accessOf(people[name]!)}`
@@ -115,6 +115,21 @@ async function read(path: string): Promise<People> {
     throw new ToolError(`${path} cannot be read: ${(error as Error).message}`)
   }
   throw new ToolError(`${path} has no users; docs/guides/dashboard-logins.md shows what the file looks like`)
+}
+
+/** A dashboard that rejects its file keeps the previous users, so a removed user would keep all access. */
+async function write(path: string, content: People): Promise<void> {
+  const text = `${JSON.stringify(content, null, 2)}\n`
+  try {
+    checkUsersFile(text, path)
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    throw new ToolError(
+      `Nothing has changed, because the dashboard would reject the result. ${error.message}`,
+    )
+  }
+  await nodeDisk.makeDirectory(dirname(path))
+  await nodeDisk.replaceFile(path, text, { isSecret: true })
 }
 
 const minPasswordLength = 8

@@ -1,4 +1,5 @@
 import type { AlertRecord, GroupRecord } from '@vivarium/monitor'
+import { worstFirst } from '../../api/alert-entries.ts'
 import { statusOf } from '../../api/group-status.ts'
 import type { Brief, BriefUpdate, Update } from '../../api/live.ts'
 import { isService } from '../../api/service-groups.ts'
@@ -44,7 +45,8 @@ function listSome(alerts: readonly AlertRecord[]): Pick<Brief, 'alerts' | 'unlis
   const listed: AlertRecord[] = []
   const unlisted: Brief['unlisted'] = {}
   for (const [kind, alike] of Map.groupBy(alerts, ({ state, rule }) => `${state} ${rule}`)) {
-    listed.push(...alike.slice(0, maxAlike))
+    // A program can raise alerts of one name with different severities.
+    listed.push(...alike.sort(worstFirst).slice(0, maxAlike))
     if (alike.length > maxAlike) unlisted[kind] = alike.length - maxAlike
   }
   return { alerts: listed, unlisted }

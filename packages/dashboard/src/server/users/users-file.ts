@@ -1,4 +1,4 @@
-import { readSettings } from '@vivarium/monitor/settings'
+import { parseSettings, readSettings } from '@vivarium/monitor/settings'
 import type { Disk, Log } from '@vivarium/platform'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import { isPasswordHash } from '@vivarium/platform/passwords'
@@ -119,6 +119,11 @@ async function readUsers(disk: Disk, path: string, log: Log): Promise<UsersSetti
         `${path}: "${text}" in proxy.addresses is ignored. Use an IP address, or a network such as 10.0.0.0/8`,
       )
   return settings
+}
+
+/** Throws the ConfigError with which the dashboard would reject this text as its users file. */
+export function checkUsersFile(text: string, path: string): void {
+  parseSettings(schema, text, path, page)
 }
 
 /** Finds somebody by name; null if the file does not name them. */
