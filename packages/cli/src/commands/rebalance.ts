@@ -118,6 +118,10 @@ async function execute(
   }
   if (status.drained.length > 0)
     out.text(`Brokers that get no new replicas until vivarium drain --undo: ${status.drained.join(', ')}\n`)
+  if (request.action === 'undrain')
+    out.text(
+      'A topic from which --reduce-replicas has taken replicas gets them back with: vivarium topics alter TOPIC --replication-factor 3\n',
+    )
   if (request.action === 'start' && request.brokers.length > 0)
     for (const warning of await keptTopicWarnings(cluster, [...status.drained, ...request.brokers]))
       io.stderr.write(`Warning: ${warning}\n`)

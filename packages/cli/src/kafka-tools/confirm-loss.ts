@@ -19,9 +19,7 @@ export async function confirmLoss(
   if (loss === null) return
   io.stderr.write(`${loss}\n`)
   if (needsAnswer && !(await agrees(io)))
-    throw new ToolError(
-      'Nothing has changed. Fix: check the value and its unit, and add --yes if it is meant',
-    )
+    throw new ToolError('Nothing has changed. If you mean this value, confirm it, or add --yes')
 }
 
 async function agrees({ stdin, stderr }: CommandIo): Promise<boolean> {

@@ -29,7 +29,10 @@ after(async () => {
 const runAsTyped = (words: string[]) => runCommand('zk', ['settings', ...words], '', { isShortName: true })
 const run = (line: string) => runAsTyped([...line.split(' '), '--zookeeper', servers.zookeeperConnect])
 const undoIn = (stdout: string) =>
-  /To undo: \S+ zk settings (.*)/.exec(stdout)![1]!.replaceAll("'", '').split(' ')
+  Array.from(
+    /To undo: .*? zk settings (.*)/.exec(stdout)![1]!.matchAll(/['"](.*?)['"]|\S+/g),
+    ([word, quoted]) => quoted ?? word,
+  )
 const stored = async (path: string) => (await zk.getData(path)).data?.toString()
 
 test('running programs see a change of several settings at once, and its undo too', async () => {
@@ -66,6 +69,8 @@ test('a wrong type or name is refused unless it is forced, and a schema is named
   assert.match((await run('/mail retries=0')).stderr, /retries has a schema/)
   assert.equal((await run('/mail isOn=False --force')).exitCode, 0)
   assert.match((await run('/mail')).stderr, /isOn is neither true nor false, so programs/)
+  assert.match((await run('/mail retries=5')).stderr, /isOn is neither.*\nNothing has changed/)
+  assert.equal((await run('/mail retries=5 isOn=false')).exitCode, 0)
 })
 
 test('credentials are neither shown nor put into the undo command, which restores them from a private file', async () => {
@@ -74,6 +79,7 @@ test('credentials are neither shown nor put into the undo command, which restore
   const outputs = [
     await run('/login'),
     await run('/login --json'),
+    await run('/login apiKey:hunter4'),
     await run('/login --expect apiKey=x note=y'),
   ]
   const change = await run('/login apiKey=hunter3 url=pg://db note=one')

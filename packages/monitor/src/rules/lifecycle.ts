@@ -2,6 +2,7 @@ import type { AlertFacts } from '@vivarium/kafka-client/monitoring'
 import { type AlertRecord, type AlertState, type Severity, severityRanks } from '../records.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
 import { hashOf } from './hash.ts'
+import { isRaised } from './origin.ts'
 import type { Finding, Notes, Rule } from './rule.ts'
 
 /** One instant on both clocks. */
@@ -188,7 +189,9 @@ function recordOf(
       summary,
       ...notes,
       advice: notes?.advice ?? advice,
-      runbook: `docs/alerts.md#${rule.toLowerCase()}`,
+      runbook: isRaised(alert)
+        ? 'docs/guides/analysing.md#raise-an-alert'
+        : `docs/alerts.md#${rule.toLowerCase()}`,
     },
     ...(facts && { facts }),
     value,

@@ -15,6 +15,7 @@ import type { AlertRecord, BrokersRecord } from '../../src/records.ts'
 import { isSilencedBy, matchKey } from '../../src/silencing.ts'
 import { alert } from '../alerts.ts'
 import { pagesOf } from '../pages.ts'
+import { broker } from '../scenes.ts'
 
 const about = (rule: string, labels: Record<string, string> = {}, change: Partial<AlertRecord> = {}) => {
   const fingerprint = [rule, ...Object.values(labels)].join('.')
@@ -183,6 +184,14 @@ test('an alert that its program has not renewed is called expired, and one that 
     mailFor(endOf([1, { raised: [{ ...raised, isResolved: true }] }], [10, {}])).subject,
     /^\[RESOLVED\]/,
   )
+})
+
+test('the page about brokers whose loss stops writes names the command that goes on without them', () => {
+  const brokers = [broker(0), ...[1, 2].map(id => ({ ...broker(id), isUp: false }))]
+  const adviceWith = (count: number) =>
+    pagesOf([5, {}], [30, { brokers: { brokers, underMinIsr: { count, names: [] } } }]).first!.advice
+  assert.match(adviceWith(3), /vivarium drain .*--reduce-replicas/)
+  assert.doesNotMatch(adviceWith(0), /drain/)
 })
 
 test('a stopped consumer group pages once, although three of its alerts fire', () => {

@@ -65,7 +65,7 @@ export const run = tool<keyof typeof spec.options>(
       warnOfLostState(internal, options, out)
       const areAllFound = await resetInput(cluster, application, options, out)
       await deleteInternalTopics(cluster, internal, options, out)
-      if (lookalikes.length > 0 && !options.has('dry-run')) await markAsOurs(cluster, application)
+      if (lookalikes.length > 0 && !options.has('dry-run')) await markAsOurs(cluster, application, out)
       return areAllFound ? 0 : 1
     })
   },
@@ -157,10 +157,13 @@ async function internalTopicsOf(cluster: Cluster, application: string, options: 
 }
 
 /** Without a topic of descriptions, a second reset would take the application for one of Apache's, and go by names. */
-async function markAsOurs(cluster: Cluster, application: string): Promise<void> {
+async function markAsOurs(cluster: Cluster, application: string, out: Output): Promise<void> {
   const { descriptionsTopicOf } = await import('@vivarium/streams/internal')
   const configs = { 'cleanup.policy': 'compact' }
   await new Admin(cluster).createTopics([{ name: descriptionsTopicOf(application), partitions: 1, configs }])
+  out.notice(
+    `Created ${descriptionsTopicOf(application)} again, empty, so that a later reset also spares the other topics.`,
+  )
 }
 
 async function deleteInternalTopics(

@@ -201,7 +201,7 @@ function examinePartitions(
       warning(
         countedWithVerb(fragile.length, 'partition', ['has a single replica', 'have a single replica']),
         `they are lost if their broker's disk fails: ${some(fragile)}`,
-        'add replicas with kafka-reassign-partitions.sh',
+        'add replicas with vivarium topics alter --replication-factor',
       ),
     )
   if (findings.length === 0 && partitions.every(({ leader }) => leader !== null))

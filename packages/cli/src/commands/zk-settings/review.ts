@@ -4,10 +4,23 @@ import { type Description, parseSetting, type SettingTexts } from '@vivarium/zoo
 
 type Descriptions = ReadonlyMap<string, Description>
 
+const maxNamed = 20
+
 /** Says why programs reject a text, as in "is not a number". Returns null if its type is right. */
 export function problemOf(description: Description | undefined, text: string | null): string | null {
   if (description === undefined || text === null) return null
   return parseSetting(description.type, text).problem ?? null
+}
+
+/** The settings whose text has the wrong type, each with its problem. */
+export function invalidAmong(
+  texts: SettingTexts,
+  descriptions: Descriptions,
+): [name: string, problem: string][] {
+  return [...texts].flatMap(([name, text]): [string, string][] => {
+    const problem = problemOf(descriptions.get(name), text)
+    return problem === null ? [] : [[name, problem]]
+  })
 }
 
 /** The reasons to refuse changes that are not forced. They leave out the values, which may be secrets. */
@@ -16,7 +29,13 @@ export function objectionsTo(changes: SettingTexts, descriptions: Descriptions):
     if (text === null) return []
     if (!descriptions.has(name)) {
       const near = nearest(name, [...descriptions.keys()])
-      return [`No program has described a setting ${name}${near === null ? '.' : `; did you mean ${near}?`}`]
+      const known =
+        descriptions.size === 0
+          ? '.'
+          : `. The described ones are ${[...descriptions.keys()].slice(0, maxNamed).join(', ')}${descriptions.size > maxNamed ? ' and more' : ''}.`
+      return [
+        `No program has described a setting ${name}${near === null ? known : `; did you mean ${near}?`}`,
+      ]
     }
     const problem = problemOf(descriptions.get(name), text)
     return problem === null ? [] : [`The new value of ${name} ${problem}.`]

@@ -15,7 +15,7 @@ import { type Given, ToolError, tool } from '../../tool/tool.ts'
 import { writeWhole } from '../../write-whole.ts'
 import { pathIn } from '../zk-history/sources.ts'
 import { asFile, asWords, type Request, requestIn } from './request.ts'
-import { objectionsTo, problemOf, uncheckedAmong } from './review.ts'
+import { invalidAmong, objectionsTo, problemOf, uncheckedAmong } from './review.ts'
 
 const unexpectedExitCode = 4
 
@@ -23,7 +23,7 @@ const spec = {
   name: 'vivarium zk settings',
   about: 'Show the settings that programs share in ZooKeeper, or change several in one transaction.',
   misuseExitCode: 2,
-  plainWords: { subject: 'path', pairs: 'set' },
+  plainWords: { subject: 'path', hasManySubjects: true, pairs: 'set' },
   options: {
     path: { argument: '<path>', about: 'The znode that programs pass to SharedConfig.open.' },
     set: { argument: '<name=value>', isRepeatable: true, about: 'Give a setting this value.' },
@@ -59,6 +59,8 @@ const spec = {
 type Options = Given<typeof spec>
 
 export const run = tool<keyof typeof spec.options>(spec, async (options, _io, out) => {
+  // The message leaves out the word, which may be a mistyped secret.
+  if (options.values('path').length > 1) throw new UsageError('After the path, each word must be name=value')
   const path = pathIn(options)
   const request = await requestIn(options)
   if (request.changes.size === 0 && request.expected.size > 0)
@@ -83,8 +85,7 @@ function show({ texts, descriptions }: StoredSettings, path: string, options: Op
     const { type = null, default: byDefault = null, hasSchema = false } = description ?? {}
     const isHidden = hides(name, text, options)
     out.result({ name, value: isHidden ? null : text, isHidden, type, default: byDefault, problem }, '')
-    if (problem !== null)
-      out.notice(`The value of ${name} ${problem}, so programs that read it cannot start.`)
+    if (problem !== null) out.notice(warningOf([name, problem]))
     const value =
       text === null ? `(default${byDefault === null ? '' : `: ${byDefault}`})` : shown(name, text, options)
     return [name, `${type ?? 'not described'}${hasSchema ? ', with a schema' : ''}`, value]
@@ -98,6 +99,16 @@ async function change(zk: ZooKeeper, root: string, request: Request, options: Op
   for (;;) {
     const stored = await readSettings(zk, root, [...new Set([...expected.keys(), ...changes.keys()])])
     check(request, stored, options)
+    // The other settings are read apart, so that the transaction does not depend on them.
+    const others = await readSettings(zk, root, [...stored.descriptions.keys()])
+    const invalid = invalidAmong(new Map([...others.texts, ...changes]), stored.descriptions)
+    const remaining = invalid.filter(([name]) => !changes.has(name))
+    if (remaining.length > 0 && !options.has('force'))
+      throw new ToolError(
+        [...remaining.map(warningOf), 'Nothing has changed. Fix: correct that in the same command.'].join(
+          '\n',
+        ),
+      )
     const former = new Map([...changes.keys()].map(name => [name, stored.texts.get(name) ?? null]))
     const isNeeded = [...changes].some(([name, text]) => text !== former.get(name))
     // The former values are saved first, so that they survive an interruption.
@@ -110,6 +121,7 @@ async function change(zk: ZooKeeper, root: string, request: Request, options: Op
       out.text(`${name}: ${shown(name, before, options)} -> ${shown(name, after, options)}\n`)
       return { name, isHidden, ...(!isHidden && { before, after }) }
     })
+    for (const entry of invalid) out.notice(warningOf(entry))
     for (const name of uncheckedAmong(changes, stored.descriptions))
       out.notice(
         `${name} has a schema, which only its programs can check. They log a value that they reject.`,
@@ -129,6 +141,8 @@ function check({ expected, changes }: Request, stored: StoredSettings, options: 
   const surprises = [...expected].flatMap(([name, text]) => {
     const actual = stored.texts.get(name) ?? null
     if (actual === text) return []
+    if (hides(name, actual, options) && hides(name, text, options))
+      return [`${name} does not have the expected value.`]
     return [`${name} is ${shown(name, actual, options)}, but ${shown(name, text, options)} was expected.`]
   })
   if (surprises.length > 0)
@@ -150,7 +164,7 @@ function undoOf(reverse: Request, { descriptions }: StoredSettings, options: Opt
   const file = plain === null ? join(dirname(profilesFile()), 'undo', `${randomUUID()}.json`) : null
   if (file !== null) writeWhole(file, asFile(reverse), { mode: 0o600 })
   words.push(...(plain ?? ['--file', file!]))
-  if (objectionsTo(reverse.changes, descriptions).length > 0) words.push('--force')
+  if (options.has('force') || objectionsTo(reverse.changes, descriptions).length > 0) words.push('--force')
   for (const name of options.among(['cluster', 'zookeeper', 'zk-tls-config-file']))
     words.push(`--${name}`, options.required(name))
   return { command: `${typed.vivarium} zk settings ${words.map(quoted).join(' ')}`, file }
@@ -168,6 +182,10 @@ async function commit(stored: StoredSettings, { changes }: Request, undo: Undo):
   } finally {
     if (!keepsFile && undo.file !== null) rmSync(undo.file)
   }
+}
+
+function warningOf([name, problem]: readonly [string, string]): string {
+  return `The value of ${name} ${problem}, so programs that read it cannot start, and running ones ignore all that was written with it.`
 }
 
 function hides(name: string, text: string | null, options: Options): boolean {

@@ -20,6 +20,9 @@ import { findingAbout, type OneOrMany, topicsIn } from './layout-rules.ts'
 /** How long a broker may be down during a restart. */
 const restartSeconds = 60
 
+const brokerDownAdvice =
+  "Check the broker's log, and start it again unless its supervisor does. If it still runs, its machine is frozen or cut off, or a disk hangs: see the kernel log. Partitions with other in-sync replicas keep working."
+
 /** A rule about unhealthy partitions: one alert for all, which names some of them. */
 function partitionsIn(
   kind: 'offline' | 'underReplicated' | 'underMinIsr' | 'stalled',
@@ -54,6 +57,13 @@ function namingAbsentBrokers(finding: Finding, view: View): Finding {
   return { ...finding, notes: { ...finding.notes, advice } }
 }
 
+/** UnderMinIsr is only listed in the notification of its cause, so that notification must name the way out. */
+function adviceIfWritesFail(view: View): string | undefined {
+  if (!view.brokers?.underMinIsr.count || brokersIn(view).every(({ isUp }) => !isUp)) return undefined
+  const absent = brokersIn(view).filter(({ isUp }) => !isUp)
+  return `${brokerDownAdvice} If the missing brokers are gone for good, and writes keep failing, run ${commandToGoOnWithout(absent.map(({ id }) => id))}.`
+}
+
 /** A throttle is the reason only while every broker is up. */
 function namingThrottle(finding: Finding, view: View): Finding {
   const throttle = view.brokers?.replicationThrottle
@@ -85,8 +95,7 @@ export const kafkaRules: readonly Rule[] = [
     causes: ['disk'],
     impact: null,
     silencedBy: 'own process',
-    advice:
-      "Check the broker's log, and start it again unless its supervisor does. If it still runs, its machine is frozen or cut off, or a disk hangs: see the kernel log. Partitions with other in-sync replicas keep working.",
+    advice: brokerDownAdvice,
     find: (view, limits) =>
       brokersIn(view)
         .filter(({ isUp, name }) => !isUp && !isRestarting(view, name, limits.restartSeconds))
@@ -94,7 +103,13 @@ export const kafkaRules: readonly Rule[] = [
           const cause = `${name} is down${error === undefined ? '' : ` (${error})`}`
           const replicas = `; it has replicas of ${counted(holds, 'partition')}`
           const facts = { cause, ...probeFacts(`${name} is down`, error, replicas) }
-          return { labels: { broker: name }, summary: cause + replicas, value: 1, facts }
+          return {
+            labels: { broker: name },
+            summary: cause + replicas,
+            value: 1,
+            facts,
+            notes: { advice: adviceIfWritesFail(view) },
+          }
         }),
   }),
   rule({

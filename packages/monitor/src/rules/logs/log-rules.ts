@@ -1,5 +1,5 @@
 import { type Rule, rule } from '../rule.ts'
-import type { View } from '../view.ts'
+import { maxTimes, type View } from '../view.ts'
 import { largeRequestsRule } from '../zookeeper/large-requests.ts'
 import { type LogPattern, logPatterns } from './log-patterns.ts'
 
@@ -38,7 +38,7 @@ export function logRule(name: string, pattern: LogPattern): Rule {
         if (value < limits.atLeast || (isAboutThisRun && hasEnded(view, server, times.at(-1)!))) return []
         const finding = {
           labels: { server },
-          summary: `${server} ${summarize(value, last)}`,
+          summary: `${server} ${summarize(value, last)}${value === maxTimes ? ` (the monitor stops counting at ${maxTimes})` : ''}`,
           value,
           isExcused: isHarmless?.(recent, view, limits, last, server) ?? false,
           notes: { advice: adviceFor?.(last) },
