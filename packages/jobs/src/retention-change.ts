@@ -71,7 +71,12 @@ export async function describeLoss(
     )
     const byTopic = new Map(stricter)
     const losses: { records: number; text: string }[] = []
-    const estimate = (topic: string) => lossOf(cluster, topic, byTopic.get(topic)!)
+    const unknown: string[] = []
+    const estimate = (topic: string) =>
+      lossOf(cluster, topic, byTopic.get(topic)!).catch(error => {
+        unknown.push(unknownLoss(error))
+        return { deleted: 0, exposed: 0 }
+      })
     for await (const [topic, { deleted, exposed }] of readAhead([...byTopic.keys()], estimate)) {
       if (deleted > 0)
         losses.push({ records: deleted, text: `delete up to ${counted(deleted, 'record')} of ${topic}` })
@@ -81,15 +86,22 @@ export async function describeLoss(
           text: `expose ${counted(exposed, 'record')} of ${topic} to compaction`,
         })
     }
-    if (losses.length === 0) return null
+    if (losses.length === 0) return unknown[0] ?? null
     const texts = losses.sort((a, b) => b.records - a.records).map(({ text }) => text)
     const others = losses.slice(maxNamedTopics).reduce((sum, { records }) => sum + records, 0)
     const rest = others === 0 ? [] : [`affect ${counted(others, 'more record')} of other topics`]
-    return `This change will ${new Intl.ListFormat('en').format([...texts.slice(0, maxNamedTopics), ...rest])}.`
+    const known = `This change will ${new Intl.ListFormat('en').format([...texts.slice(0, maxNamedTopics), ...rest])}.`
+    return unknown.length === 0
+      ? known
+      : `${known} The loss in ${counted(unknown.length, 'other topic')} is unknown.`
   } catch (error) {
-    if (!(error instanceof KafkaError)) throw error
-    return `This change may delete records, and their number is unknown: ${error.message}.`
+    return unknownLoss(error)
   }
+}
+
+function unknownLoss(error: unknown): string {
+  if (!(error instanceof KafkaError)) throw error
+  return `This change may delete records, and their number is unknown: ${error.message}.`
 }
 
 /** The policy of each concerned topic, before and after the change. */
