@@ -57,7 +57,7 @@ export async function skipJob(
     const { errorCode: code, errorMessage } = await cluster.broker(leader, skipShareJob, request)
     if (code === errorCode.NONE) return
     if (code === errorCode.INVALID_RECORD_STATE || code === errorCode.INVALID_REQUEST)
-      throw new Refusal('conflict', `Cannot skip ${name}. ${errorMessage}`)
+      throw new Refusal('conflict', `Cannot move or drop ${name}. ${errorMessage}`)
     const detail =
       code === errorCode.GROUP_AUTHORIZATION_FAILED
         ? `This needs the ACL Read on the group ${groupId}.`
@@ -91,7 +91,7 @@ async function demandUnfinished(cluster: Cluster, groupId: string, job: Partitio
   const { jobs } = position.queue
   if (jobs === null) throw new Refusal('conflict', unknownJobs(cluster, [position])!)
   const range = jobs.ranges.find(one => one.firstOffset <= job.offset && job.offset <= one.lastOffset)
-  const refusal = (reason: string) => new Refusal('conflict', `Cannot skip ${name}. ${reason}`)
+  const refusal = (reason: string) => new Refusal('conflict', `Cannot move or drop ${name}. ${reason}`)
   if (job.offset >= jobs.end) throw refusal(`The partition ends before it, at offset ${jobs.end}.`)
   if (job.offset < jobs.logStart) throw refusal('It is no longer in the log.')
   if (range === undefined) throw refusal('It is finished already.')

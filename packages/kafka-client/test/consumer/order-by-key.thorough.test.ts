@@ -337,3 +337,23 @@ test(
     await assert.rejects(consumer.eachRecord(fail, { orderBy: 'keys' as never }), /takes partition or key/)
   }),
 )
+
+test(
+  'thousands of failing keys in one partition do not hold up another partition',
+  simulated(async scene => {
+    await write(scene, 0, () => null, 2)
+    const producer = new Producer(scene.cluster)
+    const send = (partition: number, ids: number[]) =>
+      producer.send(ids.map(id => ({ topic, partition, key: `${id}`, value: `${id}` })))
+    await send(0, range(3_000))
+    const calls = new Calls(scene)
+    const { consumer } = calls.start(id => id < 3_000 && fail(), { concurrency: 100, deadLetters: 'dead' })
+    await scene.sleep(4_000)
+    await send(
+      1,
+      range(1_000).map(id => 3_000 + id),
+    )
+    await scene.waitFor(() => calls.done.length === 1_000, 5_000)
+    await consumer.close()
+  }),
+)

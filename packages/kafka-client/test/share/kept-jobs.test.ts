@@ -40,6 +40,19 @@ test(
 )
 
 test(
+  'jobs that keep failing are no outage, even if they are a tenth of all',
+  simulated(async scene => {
+    await scene.topicWith('jobs', 3_000)
+    const { queue, done } = work(
+      scene,
+      Array.from({ length: 300 }, (_, index) => 10 * index),
+    )
+    await scene.waitFor(() => done.length === 2_700, 15_000)
+    await queue.close()
+  }),
+)
+
+test(
   'transaction markers behind a kept job are stored as finished',
   simulated(async scene => {
     await scene.topicWith('jobs', 1)

@@ -23,8 +23,12 @@ export class FailureStreak {
     return this.#timer === null
   }
 
+  get isLong(): boolean {
+    return this.#length >= longStreak
+  }
+
   firstAttemptBegan(): void {
-    if (this.#length < longStreak) return
+    if (!this.isLong) return
     this.#timer ??= this.#clock.after(intervalMs, () => {
       this.#timer = null
       this.#onAdmission()

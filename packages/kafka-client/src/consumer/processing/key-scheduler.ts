@@ -17,6 +17,7 @@
  * - A partition has one window at a time. After a seek or a rebalance, its next window begins only when no call of the
  *   old one is running, so two calls with one key never overlap.
  * - While the circuit breaker is open, a record gets its first attempt only as a probe.
+ * - While all first attempts fail, the partitions take turns, so that the bad records of one hold up no other.
  */
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import { Fifo, type Timer } from '@vivarium/platform'
@@ -45,6 +46,8 @@ interface Lane {
   /** Records whose turn came while the partition was paused or being revoked. */
   readonly parked: Entry[]
   readonly timers: Set<Timer>
+  /** Its latest turn during a long streak of failures; 0 if it has had none. */
+  lastTurn: number
 }
 
 /** The loop's part. */
@@ -71,6 +74,7 @@ export class KeyScheduler {
   readonly #prepared = new WeakSet<Entry>()
   /** The memory of all windows. */
   #bytes = 0
+  #turn = 0
   #isEnding = false
 
   constructor(
@@ -90,7 +94,7 @@ export class KeyScheduler {
 
   get wantsRecords(): boolean {
     // The loop learns of the consumer's failure by asking for records.
-    return this.#fresh.length < this.#concurrency || this.#fetcher.failure !== null
+    return this.#fresh.length < this.#concurrency || this.#streak.isLong || this.#fetcher.failure !== null
   }
 
   get demand(): Demand {
@@ -111,6 +115,8 @@ export class KeyScheduler {
   #roomIn(position: Position, shareOfPartition: () => number): Room | null {
     const window = this.#lanes.get(partitionKey(position))?.window
     if (window !== undefined && window.position !== position) return null
+    // Enough records are ready, so only a partition that has none may add its own.
+    if (window !== undefined && this.#streak.isLong && this.#fresh.length >= this.#concurrency) return null
     const budgetBytes = budgetBytesOf(this.#context.options)
     const records = Math.max(minPortionRecords, this.#concurrency)
     if (this.#bytes < budgetBytes) return { records, bytes: maxPortionBytes }
@@ -125,6 +131,7 @@ export class KeyScheduler {
       running: 0,
       parked: [],
       timers: new Set<Timer>(),
+      lastTurn: 0,
     }))
     const { window } = lane
     this.#bytes -= window.bytes
@@ -146,7 +153,7 @@ export class KeyScheduler {
       const wantedRecords = this.wantsRecords
       for (let queue = this.#nextQueue; queue !== null; queue = this.#nextQueue) {
         const turn = timeSlicer.next()
-        if (turn === null) this.#start(queue.shift()!)
+        if (turn === null) this.#start(queue === this.#fresh ? this.#takeFresh() : queue.shift()!)
         else await turn
       }
       if (!wantedRecords) changes.notify()
@@ -165,6 +172,16 @@ export class KeyScheduler {
     if (this.#retries.length > 0) return this.#retries
     const mayBegin = this.#streak.admitsNewRecord && (this.#attempts.outages?.admitsNewRecord ?? true)
     return this.#fresh.length > 0 && mayBegin ? this.#fresh : null
+  }
+
+  #takeFresh(): Entry {
+    if (!this.#streak.isLong) return this.#fresh.shift()!
+    const entries = this.#fresh.takeAll()
+    const turnOf = (entry: Entry) => this.#laneOf(entry)!.lastTurn
+    const chosen = entries.reduce((best, entry) => (turnOf(entry) < turnOf(best) ? entry : best))
+    for (const entry of entries) if (entry !== chosen) this.#fresh.push(entry)
+    this.#laneOf(chosen)!.lastTurn = ++this.#turn
+    return chosen
   }
 
   #mayResume({ window, parked }: Lane): boolean {

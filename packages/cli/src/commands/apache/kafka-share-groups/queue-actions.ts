@@ -31,6 +31,9 @@ export const jobOptions = {
   },
 } as const
 
+/** By default, brokers deliver a job alone from this attempt on. */
+const soloDelivery = 5
+
 /** Checks the options of an action, and returns the function that performs it. */
 export function jobAction(
   action: (typeof jobActions)[number],
@@ -95,7 +98,13 @@ async function listFailing(cluster: Cluster, id: string, options: Options, out: 
   })
   if (rows.length > 0) {
     out.text(out.table(['JOB', 'DELIVERIES', 'STATE', 'RECORD'], rows))
-    out.notice(`To move one aside: vivarium queues move-job ${quoted(id)} --job ${rows[0]![0]}${connection}`)
+    // A job that crashes its worker also costs the jobs beside it a delivery, until the brokers deliver it alone.
+    const isTied = jobs[1]?.deliveries === jobs[0]!.deliveries && jobs[0]!.deliveries < soloDelivery
+    out.notice(
+      isTied
+        ? 'No job stands out yet. Some of these may only have run beside one that crashes its worker.'
+        : `To move one aside: vivarium queues move-job ${quoted(id)} --job ${rows[0]![0]}${connection}`,
+    )
   } else if (unknown === null) out.notice(`No job of ${id} keeps failing.`)
   if (unknown !== null) out.noteGap(`${unknown}.`)
 }
