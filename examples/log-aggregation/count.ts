@@ -1,6 +1,7 @@
 // Counts the entries in a folder of log files by hour and level, prints the result, and exits. The files may cover the
 // same hours, because a run to the end of its input takes records in any order.
 import { randomUUID } from 'node:crypto'
+import { addAbortListener } from 'node:events'
 import { createReadStream, existsSync, readdirSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -12,7 +13,9 @@ import { continuesEntry, parse } from './entries.ts'
 
 const folder = resolve(process.argv[2] ?? dataFolder('logs'))
 const isFolder = existsSync(folder) && statSync(folder).isDirectory()
-const files = isFolder ? readdirSync(folder).filter(name => /\.(log[.\d-]*|jsonl)$/.test(name)) : []
+const isLog = (name: string) => /\.(log[.\d-]*|jsonl)$/.test(name) && statSync(join(folder, name)).isFile()
+const names = isFolder ? readdirSync(folder) : []
+const files = names.filter(isLog)
 if (files.length === 0) {
   console.error(`${folder} has no *.log or *.jsonl files. Name a folder that has some.`)
   process.exit(2)
@@ -32,13 +35,23 @@ counting
   .map((entries, { key, start }) => [key, { startMs: start, entries }])
   .to(counts)
 
+const interruption = new AbortController()
+process.on('SIGINT', () => interruption.abort())
+const { signal } = interruption
+let undated = 0
+
 await createTopics(levels, counts)
 await using cluster = new Cluster({ bootstrapServers })
 try {
   for (const name of files) await load(join(folder, name))
   const running = await counting.start({ bootstrapServers, state: 'memory', untilEnd: true })
+  addAbortListener(signal, () => void running.close())
   await running.done
+  signal.throwIfAborted()
   await print()
+} catch (error) {
+  if (!signal.aborted) throw error
+  process.exitCode = 130
 } finally {
   const admin = new Admin(cluster)
   await admin.deleteTopics((await admin.listTopics()).filter(name => name.startsWith(id)))
@@ -48,8 +61,11 @@ async function load(path: string): Promise<void> {
   await using producer = new Producer(cluster)
   let records: { topic: string; value: string; timestampMs: number }[] = []
   for await (const line of createInterface(createReadStream(path))) {
+    signal.throwIfAborted()
     if (line.trim() === '' || continuesEntry(line)) continue
-    const { level, atMs } = parse(line, Date.now())
+    const nowMs = Date.now()
+    const { level, atMs } = parse(line, nowMs)
+    if (atMs === nowMs) undated++
     if (records.push({ topic: levels.name, value: level, timestampMs: atMs }) < 10_000) continue
     await producer.send(records)
     records = []
@@ -67,4 +83,9 @@ async function print(): Promise<void> {
   console.table(Object.fromEntries([...hours].sort(([a], [b]) => a.localeCompare(b))))
   const total = [...hours.values()].flatMap(Object.values).reduce((sum, entries) => sum + entries, 0)
   console.log(`${total} entries in ${files.length} files`)
+  if (undated > 0)
+    console.log(`${undated} of them have no date that entries.ts can read, and count in the current hour.`)
+  const skipped = names.filter(name => !files.includes(name))
+  if (skipped.length > 0)
+    console.log(`Skipped, because they are not *.log or *.jsonl files: ${skipped.join(', ')}`)
 }

@@ -17,7 +17,11 @@ type Fields = Pick<Entry, 'atMs' | 'level' | 'message'>
 export const entries = topic('log-entries', { value: json(Entry), timeOf: entry => entry.atMs })
 
 const maxMessageLength = 4_000
-const PinoLine = z.object({ time: z.int(), level: z.number(), msg: z.string().optional() })
+const JsonLine = z.object({
+  time: z.int().or(z.string()),
+  level: z.number().or(z.string()),
+  msg: z.string().optional(),
+})
 
 /** Splits text into lines, but keeps a stack trace with the line before it. */
 export function splitEntries(text: string): string[] {
@@ -32,9 +36,9 @@ export function continuesEntry(line: string): boolean {
   return /^([ \t]|Caused by)/.test(line)
 }
 
-/** Reads pino's JSON, or any text with an ISO date and a level, such as log4j's. Add your own formats here. */
+/** Reads JSON with `time` and `level`, such as pino's, or text with a date and a level, such as log4j's. Add your own formats here. */
 export function parse(text: string, nowMs: number): Fields {
-  const { atMs, level, message } = parsePino(text) ?? parseText(text)
+  const { atMs, level, message } = parseJson(text) ?? parseText(text)
   // A date that is missing, or in the future because of a wrong time zone, is replaced.
   return {
     atMs: atMs >= 0 && atMs <= nowMs ? atMs : nowMs,
@@ -43,11 +47,11 @@ export function parse(text: string, nowMs: number): Fields {
   }
 }
 
-function parsePino(text: string): Fields | null {
+function parseJson(text: string): Fields | null {
   if (!text.startsWith('{')) return null
   try {
-    const { time, level, msg = text } = PinoLine.parse(JSON.parse(text))
-    return { atMs: time, level: level >= 50 ? 'error' : level >= 40 ? 'warn' : 'info', message: msg }
+    const { time, level, msg = text } = JsonLine.parse(JSON.parse(text))
+    return { atMs: new Date(time).getTime(), level: levelOf(level), message: msg }
   } catch {
     return null
   }
@@ -57,6 +61,14 @@ function parseText(text: string): Fields {
   const [date = ''] = /\d{4}-\d\d-\d\d[T ]\d\d:\d\d:\d\d([.,]\d+)?(Z|[+-]\d\d:?\d\d)?/.exec(text) ?? []
   const [, word = '', message = text] =
     /\b(TRACE|DEBUG|INFO|WARN|WARNING|ERROR|FATAL)\b[\]:\s]*(.*)/s.exec(text) ?? []
-  const level = word === 'ERROR' || word === 'FATAL' ? 'error' : word.startsWith('WARN') ? 'warn' : 'info'
-  return { atMs: Date.parse(date.replace(',', '.')), level, message }
+  // Web servers write dates as [10/Oct/2020:13:55:36 +0000].
+  const [, day, time] = /\[(\d\d\/\w{3}\/\d{4}):(\S+ [+-]\d{4})\]/.exec(text) ?? []
+  const atMs = Date.parse(day === undefined ? date.replace(',', '.') : `${day} ${time}`)
+  return { atMs, level: levelOf(word), message }
+}
+
+/** Takes a level's name, or its number in pino. */
+function levelOf(level: string | number): Entry['level'] {
+  if (typeof level === 'number') return level >= 50 ? 'error' : level >= 40 ? 'warn' : 'info'
+  return /^(error|fatal)/i.test(level) ? 'error' : /^warn/i.test(level) ? 'warn' : 'info'
 }

@@ -38,7 +38,7 @@ export interface LateRecord extends Position {
 }
 
 const lateCures =
-  'To count such records, give the step a longer grace. To load old data in any order, reset the application, and start it with untilEnd: true'
+  'To count such records, give the step a longer grace; without one, a task keeps at most 100,000 rows of old windows. To load old data in any order, reset the application, and start it with untilEnd: true'
 
 /** `newest` is the position of the record that has set the step's time, if that is known. */
 export function lateWarning(late: LateRecord, newest: Position | null, wallClockMs: number): string {

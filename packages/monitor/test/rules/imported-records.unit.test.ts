@@ -66,3 +66,25 @@ test(
     { settings },
   ),
 )
+
+test(
+  'imported records have waited since their arrival, and not since their timestamps',
+  simulated(async scene => {
+    const { cluster, brokers } = scene
+    await scene.admin.createTopics([{ name: 't' }])
+    await write(scene, { ageDays: 30 })
+    await commit(scene, 0)
+    const waitedDays = async () => {
+      const readPage = async () =>
+        [...brokers[0]!.broker!.metricsText({ idleRatio: () => 1, diskBytes: () => 0 })].join('')
+      const scraper = new GroupScraper('c', cluster, cluster.clock, {
+        pages: ['http://broker/metrics'],
+        readPage,
+      })
+      return ((await scraper.scrape()).groups[0]!.oldestMs ?? 0) / dayMs
+    }
+    assert.ok((await waitedDays()) < 0.01)
+    scene.world.skipCalendar(2 * dayMs)
+    assert.ok((await waitedDays()) > 1)
+  }),
+)

@@ -167,11 +167,7 @@ export class GroupScraper {
               before!.get(partitionKey(position)) === position.offset),
         )
     })
-    const [earlier] = await Promise.all([
-      this.#earlierEnds(
-        resting.filter(({ isFirst }) => isFirst),
-        { ts, nowMs },
-      ),
+    await Promise.all([
       this.#readable.examine(
         resting.filter(position => position.offset >= starts.get(partitionKey(position))!),
       ),
@@ -181,6 +177,10 @@ export class GroupScraper {
           nowMs,
         ),
     ])
+    const earlier = await this.#earlierEnds(
+      resting.filter(({ isFirst }) => isFirst),
+      { ts, nowMs },
+    )
     await this.#transactions.examine(
       resting.map(position => ({ ...position, next: this.#readable.of(position) ?? position.offset })),
     )
@@ -358,7 +358,7 @@ export class GroupScraper {
 
   /** The end offsets of these partitions at earlier times on the monotonic clock. */
   async #earlierEnds(
-    lagging: readonly TopicPartition[],
+    lagging: readonly (TopicPartition & { end: number })[],
     { ts, nowMs }: { ts: number; nowMs: number },
   ): Promise<Map<string, NonNullable<PartitionProgress['earlier']>>> {
     const unique = new Map(lagging.map(partition => [partitionKey(partition), partition]))
@@ -366,9 +366,12 @@ export class GroupScraper {
       earlierMs.map(ms => readOffsets(this.#cluster, [...unique.values()], ts - ms)),
     )
     const endsOf = (key: string) =>
-      found.flatMap((ends, index) =>
-        ends.has(key) ? [{ ts: nowMs - earlierMs[index]!, end: ends.get(key)! }] : [],
-      )
+      found.flatMap((ends, index) => {
+        const [partition, end, agoMs] = [unique.get(key)!, ends.get(key), earlierMs[index]!]
+        // If records have arrived after the newest timestamp, the timestamps are those of old events.
+        const isImport = end === partition.end && (this.#retentionStarts.of(partition) ?? 0) > ts - agoMs
+        return end === undefined || isImport ? [] : [{ ts: nowMs - agoMs, end }]
+      })
     return new Map([...unique.keys()].map(key => [key, endsOf(key)]))
   }
 }
