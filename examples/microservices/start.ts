@@ -11,7 +11,7 @@ await supervise({
   'orders-2': node('microservices/orders.ts'),
   'relay-1': node('microservices/relay.ts'),
   'relay-2': node('microservices/relay.ts'),
-  'billing-1': node('microservices/billing.ts', portOr(8094) - 1),
+  'billing-1': node('microservices/billing.ts', portOr(8094) + 5),
   'billing-2': node('microservices/billing.ts'),
   payments: node('microservices/payments.ts'),
   customers: node('microservices/customers.ts'),

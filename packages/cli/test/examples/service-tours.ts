@@ -28,6 +28,7 @@ export async function microservices({
   folder,
 }: Reader): Promise<void> {
   await runUntil(/"ready":true/)
+  await runUntil(/200 OK/)
   await run()
   const order = commands.shift()!
   assert.match(await run(order), /"total":10/)
