@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { RegistryClient } from '@vivarium/kafka-client/formats'
+import { raisedAlerts } from '@vivarium/kafka-client/monitoring'
 import type { Browser, Locator, Page } from 'playwright-core'
 import { readClusterFile } from '../../src/local-cluster/cluster-file.ts'
 import {
@@ -222,4 +223,38 @@ test('the root znode shows no date, because it has none', { skip }, async () => 
   await using page = await open('/zookeeper/tree')
   await shows(page, 'with the ensemble')
   await shows(page, 'never, version 0')
+})
+
+test('a retention that would delete records is saved only at the second attempt', { skip }, async () => {
+  await using kafka = new Cluster({ bootstrapServers: cluster.bootstrapServers })
+  await new Admin(kafka).createTopics([{ name: 'precious' }])
+  await new Producer(kafka).send({ topic: 'precious', value: 'v' })
+  await using page = await open('/topics/precious/settings')
+  await page.getByRole('button', { name: 'Change retention.ms' }).click()
+  await page.getByRole('dialog').getByLabel('Value').fill('7777')
+  await page.getByRole('button', { name: 'Save' }).click()
+  await shows(page.getByRole('dialog'), '1 record of precious')
+  await page.getByRole('button', { name: 'Save anyway' }).click()
+  await shows(page.getByRole('row').first(), '7777')
+})
+
+test('a program’s alert that expires is not called resolved, and names no consumer group', {
+  skip,
+}, async () => {
+  await using kafka = new Cluster({ bootstrapServers: cluster.bootstrapServers })
+  const alert = {
+    name: 'Unpaid',
+    labels: { group: 'payments' },
+    severity: 'warning',
+    summary: 'No payment',
+  } as const
+  await new Producer(kafka).send({ topic: raisedAlerts, value: { ...alert, expiresInSeconds: 15 } })
+  await using page = await open('/alerts')
+  await shows(page, 'expired after')
+  await page.getByRole('link', { name: 'No payment' }).first().click()
+  await shows(page, 'Expired after')
+  assert.doesNotMatch(
+    (await page.locator('main').textContent())!,
+    /Resolved|GROUP_ID_NOT_FOUND|Open the group/,
+  )
 })

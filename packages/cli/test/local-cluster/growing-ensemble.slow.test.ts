@@ -21,7 +21,8 @@ test('a secure cluster keeps its data when it grows from one ZooKeeper server to
 test('servers start late only if those without the current data are a majority', () => {
   const lateOf = (previousSize: number, withData: number[], size: number) => {
     using folder = mkdtempDisposableSync(join(tmpdir(), 'vivarium-growing-'))
-    const configFile = join(folder.path, 'server-1.cfg')
+    mkdirSync(join(folder.path, 'config'))
+    const configFile = join(folder.path, 'config', 'server-1.cfg')
     writeFileSync(configFile, previousSize > 1 ? 'server.1=host:1:2\n'.repeat(previousSize) : '')
     const processes = Array.from({ length: size }, (_, at) => {
       const name = `server-${at + 1}`
