@@ -43,6 +43,7 @@ export class Listeners {
   readonly #controlMemory: BlockPool
   readonly #responseMemory = new BlockPool(responseBytes)
   #timer: Timer | null = null
+  #revocationTimer: Timer | null = null
   #isOpen = false
 
   constructor(broker: Broker, handlers: readonly (Handler | PipelinedHandler)[]) {
@@ -89,6 +90,7 @@ export class Listeners {
       }
     }
     security.watch(this.#listeners)
+    security.onCredentialChange(() => this.#closeRevokedSoon())
     this.#timer = clock.every(idleCheckMs, () => this.#closeIdle())
     return ports
   }
@@ -117,7 +119,10 @@ export class Listeners {
       versions: request => this.#versions(request),
       onAdmitted: (client, received) => {
         this.#entering.delete(authenticator as SaslAuthenticator)
-        this.#serve(connection, client).take(received)
+        const served = this.#serve(connection, client)
+        // The credential may have been deleted during the exchange.
+        if (served.isRevoked) this.#closeRevokedSoon()
+        else served.take(received)
       },
       onClosed: () => {
         this.#entering.delete(authenticator as SaslAuthenticator)
@@ -148,6 +153,19 @@ export class Listeners {
     })
     this.#connections.add(served)
     return served
+  }
+
+  /**
+   * Closes the connections whose credentials have been deleted. The timer lets one pass cover many changes, and lets a
+   * user who has deleted their own credential get the response first.
+   */
+  #closeRevokedSoon(): void {
+    this.#revocationTimer ??= this.#broker.clock.after(0, () => {
+      this.#revocationTimer = null
+      for (const connection of this.#connections)
+        if (connection.isRevoked)
+          connection.close('the credential with which it authenticated has been deleted')
+    })
   }
 
   /** Closes the idlest connection to make room for another broker. */
@@ -193,6 +211,7 @@ export class Listeners {
 
   async stop(): Promise<void> {
     this.#timer?.cancel()
+    this.#revocationTimer?.cancel()
     const closing = [...this.#listeners.values()].map(listener => listener.close())
     for (const authenticator of this.#entering) authenticator.close()
     this.endConnections()

@@ -150,6 +150,11 @@ export class RequestConnection {
     return this.#client.listenerName
   }
 
+  /** Whether the credential with which the client has logged in no longer exists. */
+  get isRevoked(): boolean {
+    return this.#broker.security.isRevoked(this.#client, this.#responseMemory.isForPeer)
+  }
+
   get isIdle(): boolean {
     return !this.#isServing && this.#repeat === null && this.#due.length === 0
   }

@@ -1,10 +1,4 @@
-import {
-  plainServer,
-  type SaslServerExchange,
-  type ScramIdentity,
-  type ScramMechanism,
-  ScramServer,
-} from '@vivarium/kafka-protocol'
+import { plainServer, type ScramIdentity, type ScramMechanism, ScramServer } from '@vivarium/kafka-protocol'
 import { type Clock, ConfigError, type Disk, type Log, type Random } from '@vivarium/platform'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
@@ -15,7 +9,7 @@ import { oauthServer, tokenRules } from './oauth-bearer.ts'
 import { providerRequests } from './oauth-listener.ts'
 import type { OwnLogin } from './outgoing.ts'
 import { ownTokens } from './own-tokens.ts'
-import type { NewExchange } from './sasl-session.ts'
+import type { Exchange, NewExchange } from './sasl-session.ts'
 import { decoyCredential, readScramCredential } from './scram-users.ts'
 import type { DelegationTokens } from './tokens/delegation-tokens.ts'
 import { principalParts } from './tokens/token-znode.ts'
@@ -79,14 +73,18 @@ export class Logins {
     return () => this.#scramExchange(mechanism as ScramMechanism)
   }
 
-  #scramExchange(mechanism: ScramMechanism): SaslServerExchange {
+  #scramExchange(mechanism: ScramMechanism): Exchange {
     let principal = ''
+    let isStored = () => true
     const server = new ScramServer({
       mechanism,
       nonce: this.#broker.random.bytes(24).toString('base64'),
       credentialOf: (name, isToken) => {
         if (!isToken && this.#ofUser(mechanism, name) !== null) this.#knownUsers.add(name)
         if (!isToken && this.#knownUsers.has(name)) principal = `User:${name}`
+        // A credential that was replaced, or that cannot be parsed, still counts as stored.
+        isStored = () =>
+          isToken ? this.#tokens!.has(name) : this.#broker.configs.userTexts(name).has(mechanism)
         const find = isToken ? this.#ofToken : this.#ofUser
         this.#decoySecret ??= this.#broker.random.bytes(32)
         const decoy = decoyCredential(mechanism, name, this.#decoySecret)
@@ -100,6 +98,7 @@ export class Logins {
           this.#broker.metrics.clientFailures.add({ kind: 'login', reason: mechanism, principal })
         return step
       },
+      isCredentialDeleted: () => !isStored(),
     }
   }
 

@@ -1,7 +1,12 @@
 import { errorCode, type SaslServerExchange } from '@vivarium/kafka-protocol'
 
+export interface Exchange extends SaslServerExchange {
+  /** Whether the credential of a successful exchange has been deleted since. Missing if the broker stores none. */
+  isCredentialDeleted?(): boolean
+}
+
 /** Starts a SASL exchange with a mechanism. */
-export type NewExchange = () => SaslServerExchange
+export type NewExchange = () => Exchange
 
 export interface SaslAnswer {
   errorCode: number
@@ -20,7 +25,9 @@ export class SaslSession {
   readonly #maxSessionMs: ReadonlyMap<string, number>
   readonly #nowMs: () => number
   #mechanism: string | null = null
-  #exchange: SaslServerExchange | null = null
+  #exchange: Exchange | null = null
+  /** The exchange with which the client last authenticated. */
+  #completed: Exchange | null = null
   #user: string | null = null
   #isToken = false
   #expiresMs = Number.POSITIVE_INFINITY
@@ -55,6 +62,10 @@ export class SaslSession {
     return this.#nowMs() > this.#expiresMs
   }
 
+  get isCredentialDeleted(): boolean {
+    return this.#completed?.isCredentialDeleted?.() === true
+  }
+
   choose(mechanism: string): { errorCode: number; mechanisms: string[] } {
     const mechanisms = [...this.#mechanisms.keys()]
     const begin = this.#mechanisms.get(mechanism)
@@ -87,6 +98,7 @@ export class SaslSession {
         `Cannot change principals during re-authentication from User:${this.#user}: User:${step.user}`,
       )
     this.#user = step.user
+    this.#completed = exchange
     this.#isToken = step.isToken === true
     const lifetimeMs = Math.min(
       this.#maxSessionMs.get(this.#mechanism!) || Number.POSITIVE_INFINITY,
