@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { Cluster, Producer } from '@vivarium/kafka-client'
 import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { startCluster } from '@vivarium/testing'
+import { temporaryFolder } from '../../test-support/src/embedded-server.ts'
 import { runCommand } from './run-command.ts'
 
 test('doctor finds records whose schema is gone', async () => {
@@ -46,4 +49,15 @@ test('the group of a schema registry is not taken for a consumer group', async (
     /GroupId schema-registry is not a consumer group \(sr\)\./,
   )
   assert.equal((await runCommand('kafka-consumer-groups', [...options, '--list'])).stdout.trim(), '')
+})
+
+test('a registry does not start if its clients would send it their passwords without TLS', async () => {
+  await using folder = await temporaryFolder()
+  const file = join(folder.path, 'client.properties')
+  const login = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";'
+  await writeFile(file, `security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config=${login}\n`)
+  const words = ['--bootstrap-server', '127.0.0.1:1', '--command-config', file, '--host', '0.0.0.0']
+  const { exitCode, stderr } = await runCommand('registry', words)
+  assert.match(stderr, /to 0\.0\.0\.0:8081 unencrypted.*--behind-tls-proxy/)
+  assert.equal(exitCode, 1)
 })

@@ -14,7 +14,7 @@ function isExposed({ host, tls }: Listener): boolean {
 }
 
 /** Logins are verified by the brokers, so they need a listener that takes passwords. */
-function hasPassword({ sasl }: Brokers): boolean {
+export function hasPassword({ sasl }: Brokers): boolean {
   return sasl != null && 'password' in sasl
 }
 
@@ -26,6 +26,24 @@ function hasCredentials({ sasl, tls }: Brokers): boolean {
 
 export function asksForLoginByDefault(brokers: Brokers, listeners: readonly Listener[]): boolean {
   return hasPassword(brokers) && listeners.some(isExposed)
+}
+
+/** Returns a listener on which a login would show a password that the brokers take only over TLS. */
+export function unencryptedListener(brokers: Brokers, listeners: readonly Listener[]): Listener | undefined {
+  return brokers.tls ? listeners.find(listener => isExposed(listener) && listener.tls === null) : undefined
+}
+
+/** Refuses a registry whose default login would do that. `fix` names the ways out. */
+export function refuseUnencryptedLogin(
+  brokers: Brokers,
+  listeners: readonly Listener[],
+  { key, fix }: { key: string; fix: string },
+  refuse: Refuse,
+): void {
+  const plain = unencryptedListener(brokers, listeners)
+  if (plain === undefined || !hasPassword(brokers)) return
+  const problem = `is missing, so clients would send their passwords for the brokers to ${formatAddress(plain)} unencrypted, although the brokers use TLS`
+  refuse(new ConfigError({ key, problem, fix }))
 }
 
 /** Refuses a registry that has credentials, but can demand neither a login nor a certificate. */

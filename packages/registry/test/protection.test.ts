@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { makeCertificate } from '@vivarium/platform/certificates'
 import { contextOptions, nodeDisk } from '@vivarium/platform/node'
 import { temporaryFolder } from '../../test-support/src/embedded-server.ts'
-import { readSettings, settingsFor } from '../src/settings.ts'
+import { addressOf, readSettings, settingsFor } from '../src/settings.ts'
 
 const { key, certificate } = makeCertificate({ name: 'registry', from: new Date(0), until: new Date(4e12) })
 
@@ -38,6 +38,19 @@ test('a registry with a password demands a login as soon as it listens beyond lo
     sasl: { mechanism: 'PLAIN', username: 'a', password: 'b' },
   } as const
   assert.equal(settingsFor(brokers, [{ host: '0.0.0.0', port: 8081, tls: null }]).asksForLogin, true)
+})
+
+test('a registry does not take passwords without TLS that the brokers take only with it', async () => {
+  const overTls = [...withPassword, 'kafkastore.security.protocol=SASL_SSL']
+  for (const listeners of ['http://0.0.0.0:8081', 'https://0.0.0.0:8443,http://0.0.0.0:8081'])
+    await assert.rejects(read(...overTls, `listeners=${listeners}`), /to 0\.0\.0\.0:8081 unencrypted/)
+  for (const line of ['listeners=https://0.0.0.0:8443,http://127.0.0.1:8081', 'authentication.method=BASIC'])
+    assert.equal((await read(...overTls, line)).asksForLogin, true)
+  for (const line of [onLoopback, admitsAll]) assert.equal((await read(...overTls, line)).asksForLogin, false)
+})
+
+test('a registry that listens on all addresses says so', () => {
+  assert.equal(addressOf({ host: '0.0.0.0', port: 8081, tls: null }), 'http://0.0.0.0:8081')
 })
 
 test('a registry with only a certificate must demand certificates, or be opened explicitly', async () => {

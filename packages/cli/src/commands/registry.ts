@@ -9,7 +9,7 @@ import {
   onStopSignal,
 } from '@vivarium/platform/node'
 import { readSettings, SchemaRegistryServer, settingsFor } from '@vivarium/registry'
-import { refuseOpenPort } from '@vivarium/registry/internal'
+import { hasPassword, refuseOpenPort, refuseUnencryptedLogin } from '@vivarium/registry/internal'
 import type { CommandIo } from '../io.ts'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
 import { chosenProfile } from '../tool/profiles.ts'
@@ -26,6 +26,9 @@ const spec = {
     ...clusterOptions,
     host: { argument: '<address>', about: 'Address to listen on.', default: '127.0.0.1' },
     port: { argument: '<port>', about: 'Port to listen on.', default: '8081' },
+    'behind-tls-proxy': {
+      about: 'Accept the passwords of clients without TLS, because a proxy terminates it.',
+    },
   },
   examples: [
     'vivarium registry --bootstrap-server k1:9092,k2:9092',
@@ -79,5 +82,11 @@ async function settingsOf(options: Given<typeof spec>, io: CommandIo, log: Log) 
   }
   const brokers = { bootstrapServers, ...security }
   refuseOpenPort(brokers, [listener], stopStart)
-  return settingsFor(brokers, [listener])
+  const settings = settingsFor(brokers, [listener])
+  // A proxy makes even a listener on loopback reachable from other machines.
+  if (options.has('behind-tls-proxy')) return { ...settings, asksForLogin: hasPassword(brokers) }
+  const fix =
+    'start the registry with a schema-registry.properties that has an https listener (docs/guides/schema-registry.md). If a proxy terminates TLS, pass --behind-tls-proxy'
+  refuseUnencryptedLogin(brokers, [listener], { key: 'TLS', fix }, stopStart)
+  return settings
 }
