@@ -173,7 +173,9 @@ async function servePages(broker: KafkaBroker, address: Address, shortages: () =
       problems: () => [...broker.problems(), ...shortages()],
       notReadyBecause: () => broker.notReadyBecause(),
     }
-    const { port } = await serveOperatorPages(address, pages, tls)
+    const setting = 'vivarium.http.allowed.hosts'
+    const allowedHosts = { setting, names: broker.settings.values[setting] }
+    const { port } = await serveOperatorPages({ ...address, allowedHosts }, pages, tls)
     log.info(
       `Metrics are at ${tls === null ? 'http' : 'https'}://${formatAddress({ ...address, port })}/metrics`,
     )

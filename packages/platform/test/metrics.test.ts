@@ -77,6 +77,28 @@ test('a server’s HTTP endpoints report its health to monitoring and its readin
   }
 })
 
+test('on loopback, the HTTP endpoints refuse the host name of another site', async () => {
+  const pages = { metrics: () => [], problems: () => [], notReadyBecause: () => [] }
+  const allowedHosts = { setting: 'allowed.hosts', names: ['Proxy.example'] }
+  const local = await serveOperatorPages({ host: '127.0.0.1', port: 0, allowedHosts }, pages)
+  const everywhere = await serveOperatorPages({ host: '0.0.0.0', port: 0 }, pages)
+  try {
+    for (const host of ['site.example', 'localhost.site.example:80', '127.0.0.1.site.example'])
+      for (const path of ['/metrics', '/health', '/ready', '/other'])
+        assert.equal(await statusOf(local.port, path, host), 403, host + path)
+    for (const host of ['localhost:80', '127.0.0.1', '[::1]:80', '10.0.0.7:9080', 'proxy.example:443'])
+      assert.equal(await statusOf(local.port, '/ready', host), 200, host)
+    assert.equal(await statusOf(everywhere.port, '/ready', 'site.example'), 200)
+    // The health checks of load balancers may have no Host header.
+    const check = connect(local.port, '127.0.0.1')
+    check.write('GET /ready HTTP/1.0\r\n\r\n')
+    assert.match((await check.toArray()).join(''), /^HTTP\/1.1 200/)
+  } finally {
+    local.close()
+    everywhere.close()
+  }
+})
+
 test('the HTTP endpoints close an idle connection, but not one that waits for its response', async () => {
   const { promise: answer, resolve } = Promise.withResolvers<{ type: string; text: string }>()
   const arrived = Promise.withResolvers<true>()
@@ -110,9 +132,9 @@ test('the HTTP endpoints close an idle connection, but not one that waits for it
 })
 
 /** Sends the path as it is: `fetch` would normalize it. */
-function statusOf(port: number, path: string): Promise<number | undefined> {
+function statusOf(port: number, path: string, host = 'localhost'): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
-    request({ host: '127.0.0.1', port, path, agent: false }, response => {
+    request({ host: '127.0.0.1', port, path, headers: { host }, agent: false }, response => {
       response.resume()
       resolve(response.statusCode)
     }).on('error', reject)

@@ -161,6 +161,8 @@ async function servePages(server: ZooKeeperServer, settings: ServerSettings): Pr
     problems: () => [...server.view.problems(), ...shortages()],
     notReadyBecause: () => server.view.notReadyBecause(),
   }
+  const setting = 'vivarium.http.allowedHosts'
+  const allowedHosts = { setting, names: values[setting] }
   const serve = async (
     what: string,
     address: Address,
@@ -169,7 +171,7 @@ async function servePages(server: ZooKeeperServer, settings: ServerSettings): Pr
     idleMs?: number,
   ) => {
     try {
-      const { port } = await serveOperatorPages(address, served, tls, idleMs)
+      const { port } = await serveOperatorPages({ ...address, allowedHosts }, served, tls, idleMs)
       log.info(`Started ${what} on address ${address.host}, port ${port}`)
     } catch (error) {
       reportIfBug(error)

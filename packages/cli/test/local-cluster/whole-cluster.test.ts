@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
+import { get } from 'node:http'
 import { after, before, test } from 'node:test'
 import { Consumer as PlatformaticConsumer } from '@platformatic/kafka'
 import { Admin, Cluster, readTopics } from '@vivarium/kafka-client'
 import type { AlertRecord, LogRecord } from '@vivarium/monitor'
+import { metricsPortDistance } from '../../src/commands/up/plan/planned.ts'
 import { assertAllKept, read, records, startWriters, znodes } from '../ledger.ts'
 import { type Notification, openDashboard, webhookReceiver } from '../listeners.ts'
 import { RunningCluster, runTool } from '../running-cluster.ts'
@@ -32,6 +35,25 @@ test('a ready cluster prints the address and log of every process, and three thi
     )
   assert.match(cluster.output, /vivarium consume zookeeper-logs /)
   assert.match(cluster.output, /bin\/vivarium kill leader --data/)
+})
+
+test('the pages of the servers, the brokers and the monitor refuse the host name of another site', async () => {
+  for (const [port, setting] of [
+    [cluster.zookeeperPort, 'vivarium.http.allowedHosts'],
+    [cluster.kafkaPort, 'vivarium.http.allowed.hosts'],
+    [cluster.dashboardPort, 'http.allowedHosts'],
+  ] as const) {
+    const url = `http://127.0.0.1:${port + metricsPortDistance}/health`
+    await cluster.until(`${url} answers`, () =>
+      fetch(url).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+    )
+    const [response] = await once(get(url, { headers: { host: 'site.example' } }), 'response')
+    assert.equal(response.statusCode, 403)
+    assert.ok((await response.toArray()).join('').includes(`add site.example to ${setting}`))
+  }
 })
 
 test('as soon as it is ready, groups of kafkajs and of @platformatic/kafka read log records of all servers', async () => {

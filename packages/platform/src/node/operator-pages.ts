@@ -2,8 +2,10 @@ import type { ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
 import { setImmediate as afterOthers } from 'node:timers/promises'
 import { background } from '../background.ts'
+import { isLoopback } from '../base/loopback.ts'
 import { type Address, formatAddress } from '../network.ts'
 import type { TlsServer } from '../tls/settings.ts'
+import { type AllowedHosts, hostRefusal } from './host-check.ts'
 import { secureHttp } from './secure-http.ts'
 
 /** The HTTP endpoints of a server for monitoring, load balancers and supervisors. */
@@ -44,10 +46,10 @@ export interface Page {
  * Serves `/metrics`, `/health` and `/ready`. `/health` returns status 200 as long as the server works at all,
  * even if it has problems, because a restart would not solve them. `/ready` returns 503 while no clients
  * should be sent to the server. With `tls`, all three paths require TLS. Connections are closed after being
- * idle for `idleMs`; 0 disables that timeout.
+ * idle for `idleMs`; 0 disables that timeout. On loopback, all pages refuse foreign host names (`host-check.ts`).
  */
 export async function serveOperatorPages(
-  address: Address,
+  { allowedHosts, ...address }: Address & { readonly allowedHosts?: AllowedHosts },
   pages: OperatorPages,
   tls: TlsServer | null = null,
   idleMs?: number,
@@ -55,11 +57,14 @@ export async function serveOperatorPages(
   // Load node:http lazily, because command-line tools serve no HTTP and should start fast. Avoid `import`,
   // which would also load Node's WebSocket client and cost 16 MB.
   const { createServer } = process.getBuiltinModule('node:http')
+  let isLocal = true
   const http = createServer((request, response) => {
     response.on('timeout', () => {
       // Keep the connection while a client that has sent its whole request waits for the response.
       if (!request.complete || response.headersSent) request.destroy()
     })
+    const refusal = isLocal ? hostRefusal(request.headers.host, address.host, allowedHosts) : null
+    if (refusal !== null) return answer(response, 403, { error: refusal })
     // The class URL would throw for some paths, such as `//`.
     const [path = '/', query = ''] = (request.url ?? '/').split('?')
     const asked = {
@@ -104,6 +109,8 @@ export async function serveOperatorPages(
   const bound = server.address()
   if (bound === null || typeof bound === 'string')
     throw new Error(`not listening on ${formatAddress(address)}`)
+  // The configured host may be a name that resolves to a loopback address.
+  isLocal = isLoopback(bound.address.replace(/^::ffff:/, ''))
   return {
     port: bound.port,
     close: () => {
