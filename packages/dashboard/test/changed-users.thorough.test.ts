@@ -45,7 +45,7 @@ before(async () => {
   brokers = parts.use(await InspectableCluster.start(1))
   const client = parts.use(new Cluster({ bootstrapServers: brokers.bootstrap }))
   producer = parts.adopt(new Producer(client), own => own.stop())
-  const names = ['orders', 'salaries', ...sources.map(({ topic }) => topic)]
+  const names = ['orders', 'salaries', 'alerts-raised', ...sources.map(({ topic }) => topic)]
   topics = new Admin(client)
   await topics.createTopics(names.map(name => ({ name, partitions: 1 })))
   await setUsers({})
@@ -118,6 +118,22 @@ test('a change of the users file ends the streams that it forbids, and no others
   await until(() => allowed.every(({ text }) => text.includes('row-2')))
   for (const { text } of allowed) assert.deepEqual(text.match(/row-\d/g), ['row-1', 'row-2'])
   assert.equal(page.hasEnded, false)
+})
+
+test('a rejected users file is shown to administrators and raises an alert, until it is corrected', async () => {
+  const people = { boss: { role: 'administer' }, will: { role: 'read' } }
+  await setUsers(people)
+  const [ofBoss, ofWill] = await Promise.all([open('/live', as('boss')), open('/live', as('will'))])
+  const raised = async () => (await get('/topics/alerts-raised/messages', as('boss'))).text()
+  assert.doesNotMatch(ofBoss.text + (await raised()), /usersFileProblem|UsersFileRejected/)
+  const rejected = { people: { boss: people.boss, temp: { role: 'read', topics: [''] } }, proxy }
+  await writeFile(join(brokers.folder, 'people.json'), JSON.stringify(rejected))
+  await until(() => /"usersFileProblem":"[^"]*people\.temp\.topics/.test(ofBoss.text))
+  await until(async () => /UsersFileRejected/.test(await raised()))
+  assert.doesNotMatch(ofWill.text + (await open('/live', as('will'))).text, /usersFileProblem/)
+  await setUsers(people)
+  assert.doesNotMatch((await open('/live', as('boss'))).text, /usersFileProblem/)
+  await until(async () => /isResolved\\":true/.test(await raised()))
 })
 
 test('a new mask applies to a live tail that is open', async () => {

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { Dashboard } from '@vivarium/dashboard'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import type { AlertRecord } from '@vivarium/monitor'
 import { topics } from '@vivarium/monitor/internal/client'
 import { createLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
@@ -39,6 +40,7 @@ await admin.createTopics(
 const people = {
   anna: { role: 'administer', password: await hashPassword('correct horse') },
   vera: { role: 'administer', topics: ['shop-*'], groups: ['shop-*'] },
+  tom: { role: 'read', topics: ['*-orders', '*-lag'], groups: ['*'] },
 }
 await writeFile(peopleFile, JSON.stringify({ people, proxy: { header: 'X-User', addresses: ['127.0.0.1'] } }))
 
@@ -103,7 +105,64 @@ test('a dashboard with credentials or a public URL asks for its token, and does 
   assert.equal(await statusOf(open.origin), 200)
 })
 
-test('no route names a closed topic or group to a restricted user, apart from logs and alerts', async () => {
+const startsAt = Date.now()
+
+/** Publishes what the monitor writes in free text: logs, changes, alerts and silences. Returns the ids of the incidents. */
+async function publishFreeText(): Promise<string[]> {
+  const ts = Date.now()
+  const stuck = (topic: string) => ({ topics: [topic], record: { topic, partition: 0, offset: 0 } })
+  const alerts = [
+    ['UnderReplicated', {}, 'salaries-0 lacks replicas'],
+    ['WritesRejected', { topic: 'salaries' }, 'Topic salaries rejects writes'],
+    ['WritesRejected', { topic: 'shop-orders' }, 'Topic shop-orders rejects writes'],
+    ['NewDeadLetters', { topic: 'shop-dlq' }, 'Dead letters, from salaries', { topics: ['salaries'] }],
+    ['GroupEmpty', { group: 'salaries-app' }, 'Group salaries-app has no members'],
+    ['ConsumerLag', { group: 'shop-app' }, 'Group shop-app waits behind a transaction in salaries-0'],
+    ['ConsumerStuck', { group: 'shop-app' }, 'Group shop-app is stuck in salaries-0', stuck('salaries')],
+    [
+      'ConsumerStuck',
+      { group: 'shop-web' },
+      'Group shop-web is stuck in shop-orders-0',
+      stuck('shop-orders'),
+    ],
+  ] as const
+  const records = alerts.flatMap(([rule, labels, summary, facts], index) => {
+    const [fingerprint, annotations] = [`a${index}`, { summary, advice: summary, runbook: '' }]
+    const times = { ts, startsAt, firedAt: ts, endsAt: null }
+    const alert = { id: fingerprint, fingerprint, rule, labels, annotations, facts, ...times }
+    const value = JSON.stringify({ ...alert, state: 'firing', severity: 'critical', value: 1 })
+    return [topics.alerts, topics.history].map(topic => ({ topic, key: fingerprint, value }))
+  })
+  const silence = JSON.stringify({ until: ts + 600_000, note: 'salaries is being moved' })
+  const keys = ['a1', 'ConsumerStuck', 'match topic=salaries&topic=shop-orders']
+  const entry = {
+    ts,
+    server: 'broker-0',
+    level: 'ERROR',
+    logger: 'kafka.log',
+    message: 'salaries-0 is damaged',
+  }
+  const changes = [
+    { kind: 'topic', name: 'salaries', text: 'retention.ms of salaries has changed' },
+    { kind: 'topic', name: 'shop-orders', text: 'retention.ms of shop-orders has changed' },
+    { kind: 'acl', name: 'shop-orders', text: 'ACL of group salaries', acl: grant('GROUP', 'salaries') },
+  ].map(change => ({ ts, key: 'retention.ms', ...change }))
+  const none = { count: 0, names: [] }
+  const sample = {
+    ...{ ts, cluster: 'vivarium', brokers: [], topics: 2, partitions: 2, written: 0, changes },
+    ...{ offline: none, underReplicated: none, underMinIsr: none },
+    deadLetters: [{ topic: 'shop-dlq', source: 'salaries', ts }],
+  }
+  await producer.send([
+    ...records,
+    ...keys.map(key => ({ topic: topics.silences, key, value: silence })),
+    { topic: topics.brokerLogs, key: 'broker-0', value: JSON.stringify(entry) },
+    { topic: topics.brokers, key: 'vivarium', value: JSON.stringify(sample) },
+  ])
+  return alerts.map((_, index) => `a${index}-${startsAt}`)
+}
+
+test('no route names a closed topic or group to a restricted user', async () => {
   const places = ['shop-orders', 'salaries'].map(topic => ({ topic, partition: 0, offset: 0 }))
   await producer.send(places.map(({ topic }) => ({ topic, key: 'key', value: 'value' })))
   for (const group of ['shop-app', 'salaries-app']) await admin.alterConsumerGroupOffsets(group, places)
@@ -132,17 +191,27 @@ test('no route names a closed topic or group to a restricted user, apart from lo
       value: JSON.stringify(sample(key)),
     })),
   )
-  const leaky = ['/api/access', '/api/groups/shop-app', '/api/lag', '/api/live', '/metrics']
+  const incidents = await publishFreeText()
+  const leaky = [
+    ...['/api/access', '/api/groups/shop-app', '/api/lag', '/api/live', '/metrics'],
+    ...['/api/history/alerts', '/api/history/events', `/api/incidents/a2-${startsAt}`],
+  ]
+  await until(async () => /salaries/.test(await ask('anna', '/api/logs/entries')), 'the logs are missing')
+  await until(async () => /retention.ms of shop-orders/.test(await ask('vera', '/api/history/events')))
+  await until(async () => /is being moved/.test(await ask('anna', '/api/live')))
   for (const path of leaky) {
     await until(async () => /salaries/.test(await ask('anna', path)), `an administrator sees all at ${path}`)
     await until(async () => /shop-orders/.test(await ask('vera', path)), `open names stay at ${path}`)
   }
-  const routes = createApi({} as never).routes.filter(({ path }) => !/^\/(logs|incidents)/.test(path))
+  const routes = createApi({} as never).routes
   for (const [method, route] of new Set(routes.map(({ method, path }) => `${method} ${path}`))
     .values()
     .map(text => text.split(' ') as [string, string])) {
     // A deletion gets a name that does not exist, so that the other routes still have something to show.
-    const names = method === 'DELETE' ? ['shop-none'] : ['shop-orders', 'shop-app', '0']
+    const names =
+      method === 'DELETE'
+        ? ['shop-none']
+        : ['shop-orders', 'shop-app', '0', ...(route.startsWith('/incidents') ? incidents : [])]
     for (const name of names) {
       const path = `/api${route.replace(/:\w+/g, name)}?path=/brokers/topics&internal=true&goal=size`
       assert.doesNotMatch(
@@ -154,6 +223,17 @@ test('no route names a closed topic or group to a restricted user, apart from lo
   }
   for (const path of [...leaky, '/api/live?brief=true'])
     assert.doesNotMatch(await ask('vera', path), /salaries/)
+  for (const path of ['/api/topics/consumer-lag/messages', '/api/topics/shop-orders/messages?also=*'])
+    assert.doesNotMatch(await ask('tom', path), /salaries/)
+  const alerts = JSON.parse(await ask('vera', '/api/history/alerts')) as AlertRecord[]
+  assert.deepEqual(alerts.map(({ annotations }) => annotations.summary).sort(), [
+    'Group shop-app has the alert ConsumerLag',
+    'Group shop-app makes no progress: 1 record is waiting',
+    'Group shop-web is stuck in shop-orders-0',
+    'Topic shop-dlq has the alert NewDeadLetters',
+    'Topic shop-orders rejects writes',
+  ])
+  assert.match(await ask('vera', '/api/live'), /"key":"ConsumerStuck"/)
   const shown = JSON.parse(await ask('vera', '/api/access')).acls as { resourceName: string }[]
   assert.deepEqual(shown.map(({ resourceName }) => resourceName).sort(), ['*', 'shop', 'shop-orders'])
 })

@@ -50,7 +50,7 @@ before(async () => {
       dora: { role: 'write', password, seesMasked: true },
       eve: { role: 'write' },
       finn: { role: 'administer', topics: ['shop-*'] },
-      hugo: { role: 'read', password, topics: ['alerts*'], seesMasked: true },
+      hugo: { role: 'read', password, topics: ['alerts'], seesMasked: true },
       gina: { role: 'write', groups: ['shop-*'] },
     },
     masks: [{ topics: ['cust*'], fields: ['email', 'card.number'] }],
@@ -467,7 +467,9 @@ test('the error of a connector is shown only to users who may see every record',
     await until(async () => (await read('dora', path)).includes('S3CR3T'), `${path} lacks the error`)
     for (const name of ['carl', 'hugo']) {
       const text = await read(name, path)
-      assert.ok(text.includes('***') && !text.includes('S3CR3T'), `${name} at ${path}: ${text}`)
+      // A restricted user gets no alert about a connector, except as a record of a topic that the limit names.
+      const isShown = name === 'carl' || path === '/connectors' || path.startsWith('/topics')
+      assert.ok(text.includes('***') === isShown && !text.includes('S3CR3T'), `${name} at ${path}: ${text}`)
     }
   }
 })

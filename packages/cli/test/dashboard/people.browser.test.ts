@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -108,12 +108,19 @@ test('somebody who may only read is offered no changes, and learns why', { skip 
   await page.context().close()
 })
 
-test('an administrator of some topics is offered neither znodes nor the audit log', { skip }, async () => {
+test('an administrator of some topics is offered neither znodes, nor logs, nor the audit log', {
+  skip,
+}, async () => {
   const page = await openAs('vera', '/zookeeper/tree', 1280)
   await shows(page, 'They must not be restricted to some topics or groups.')
   await page.goto(`${origin}/access`)
   await shows(page, 'the brokers have no authorizer')
-  assert.equal(await page.getByRole('link', { name: 'Audit log' }).count(), 0)
+  for (const name of ['Audit log', 'Logs'])
+    assert.equal(await page.getByRole('link', { name }).count(), 0, name)
+  await page.goto(`${origin}/logs`)
+  await shows(page, 'Logs are not open to users who are restricted')
+  await page.goto(`${origin}/alerts`)
+  await shows(page, 'You see only the alerts about your topics and groups')
   await page.context().close()
 })
 
@@ -145,5 +152,19 @@ test('administrators see who did what', { skip }, async t => {
       assert.deepEqual(await barriers(page), [])
       await keepPicture(page, `audit-${width}`)
     })
+  await page.context().close()
+})
+
+test('administrators see that the users file is rejected, until it is corrected', { skip }, async () => {
+  const page = await openAs('anna', '/topics', 400)
+  const file = join(folder, 'people.json')
+  const valid = await readFile(file)
+  await writeFile(file, '{ "people": { "temp": { "role": "boss" } } }')
+  const banner = page.getByText(/The users file was rejected.*people\.temp\.role/)
+  await banner.waitFor(patient)
+  await assertFits(page)
+  await keepPicture(page, 'rejected-users')
+  await writeFile(file, valid)
+  await banner.waitFor({ ...patient, state: 'detached' })
   await page.context().close()
 })

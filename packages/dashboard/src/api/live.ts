@@ -88,6 +88,7 @@ export interface Snapshot extends Live {
   allowsSilences?: boolean | undefined
   /** Set if the cluster runs without Kafka or without ZooKeeper, and names the missing component. */
   lacks?: Part | undefined
+  hasAudit?: boolean
   hasRegistry?: boolean
   hasConnect?: boolean
   /** The `restartCommand` setting of dashboard.json. */
@@ -112,6 +113,8 @@ export interface Snapshot extends Live {
    * monitor. If these direct requests fail too, `problem` contains the reason.
    */
   bypass?: { problem: string | null }
+  /** Why the dashboard has rejected its users file, and keeps the previous users. Only administrators get it. */
+  usersFileProblem?: string | undefined
   samples: Sample[]
   throughput: ThroughputSample[]
 }
@@ -126,6 +129,7 @@ export interface Update extends Partial<Live> {
   maxAgeMs?: number
   trouble: string | null
   bypass?: { problem: string | null }
+  usersFileProblem?: string | undefined
   samples?: Sample[]
   throughput?: ThroughputSample[]
 }

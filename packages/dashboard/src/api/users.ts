@@ -24,14 +24,15 @@ type Scope = Pick<Me, 'topics' | 'groups'>
 /** One line of the audit log. */
 export interface AuditEntry {
   ts: number
-  /** The name of the user; null before a login. */
+  /** The name of the user; `(token)` if the dashboard's token was used instead, and null before a login. */
   person: string | null
   /** Address from which the request came. */
   address: string
   /** A few words, such as `delete topic orders`. */
   action: string
-  result: 'done' | 'refused' | 'failed'
-  /** Why it was refused or failed. */
+  /** `unknown`: a server did not confirm the change, but may have made it. */
+  result: 'done' | 'refused' | 'failed' | 'unknown'
+  /** Why it was not done. */
   reason?: string | undefined
   /** Set while Kafka has not stored the entry, so that a restart of the dashboard would take it off the page. */
   isUnstored?: true

@@ -63,7 +63,7 @@ export interface Services {
   usage: TopicUsage
   access: Access
   silences: Silences
-  /** null if the page asks for no names. */
+  /** null if the dashboard asks for neither a name nor its token. */
   audit: Audit | null
 }
 

@@ -69,7 +69,7 @@ const schema = z.strictObject({
    * do not need the token.
    */
   peopleFile: z.string().optional(),
-  /** File for the audit log, which the topic `dashboard-audit` holds, too. Needs `peopleFile`. */
+  /** File for the audit log, which the topic `dashboard-audit` holds, too. Needs `peopleFile` or the token. */
   auditFile: z.string().optional(),
   /**
    * Directory with `.proto` files, and with a `formats.json` that says how the keys and values of topics are

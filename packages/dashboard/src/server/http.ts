@@ -1,7 +1,7 @@
 import type { HttpBindings } from '@hono/node-server'
 import { getConnInfo } from '@hono/node-server/conninfo'
 import { Refusal } from '@vivarium/jobs/internal'
-import { ConnectionError, KafkaError, ServerError } from '@vivarium/kafka-client'
+import { BufferFullError, KafkaError, ServerError } from '@vivarium/kafka-client'
 import { DeliveryTimeoutError } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { reportIfBug } from '@vivarium/platform/internal/base'
@@ -9,6 +9,7 @@ import { ZooKeeperError, errorCode as zooKeeperCode } from '@vivarium/zookeeper-
 import type { Context } from 'hono'
 import { validator } from 'hono/validator'
 import type { z } from 'zod'
+import type { AuditEntry } from '../api/users.ts'
 
 type Status = 400 | 403 | 404 | 409 | 428 | 500 | 502 | 503
 
@@ -16,8 +17,8 @@ type Status = 400 | 403 | 404 | 409 | 428 | 500 | 502 | 503
 export class RequestError extends Error {
   readonly status: Status
 
-  constructor(status: Status, message: string) {
-    super(message)
+  constructor(status: Status, message: string, options?: ErrorOptions) {
+    super(message, options)
     this.status = status
   }
 }
@@ -93,17 +94,44 @@ function explain(error: Error): string {
 /** Answers with `{ "error": "…" }` and a matching status. */
 export function answerError(error: Error, c: Context): Response {
   reportIfBug(error)
-  const isInDoubt = c.req.method !== 'GET' && isUnanswered(error)
+  // A RequestError has its own words for that.
+  const isInDoubt = c.req.method !== 'GET' && !(error instanceof RequestError) && isUnanswered(error)
   const doubt = isInDoubt ? '. The outcome is unknown, so check it before you try again' : ''
   return c.json({ error: explain(error) + doubt }, statusOf(error))
 }
 
-/** Whether a server may have carried out the request that failed with this error. */
-function isUnanswered(error: Error): boolean {
-  if (error instanceof ServerError) return error.code === errorCode.REQUEST_TIMED_OUT
-  if (error instanceof ZooKeeperError)
-    return error.code === zooKeeperCode.CONNECTIONLOSS || error.code === zooKeeperCode.OPERATIONTIMEOUT
-  return error instanceof ConnectionError || error instanceof DeliveryTimeoutError
+/** Says what has become of a change that ended with this error. */
+export function resultOf(error: unknown): AuditEntry['result'] {
+  if (isUnanswered(error)) return 'unknown'
+  return error instanceof Error && statusOf(error) === 403 ? 'refused' : 'failed'
+}
+
+/** Says what has become of a request that has been answered. */
+export function resultOfRequest(c: Context): AuditEntry['result'] {
+  if (c.res.ok) return 'done'
+  if (c.req.method !== 'GET' && isUnanswered(c.error)) return 'unknown'
+  return c.res.status === 403 ? 'refused' : 'failed'
+}
+
+const unansweredByKafka: ReadonlySet<number> = new Set([
+  errorCode.REQUEST_TIMED_OUT,
+  errorCode.NETWORK_EXCEPTION,
+  errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+])
+const unansweredByZooKeeper: ReadonlySet<number> = new Set([
+  zooKeeperCode.CONNECTIONLOSS,
+  zooKeeperCode.OPERATIONTIMEOUT,
+  zooKeeperCode.SESSIONEXPIRED,
+])
+
+/** Whether a server may have carried out the request that failed with this error, or with its cause. */
+function isUnanswered(error: unknown): boolean {
+  if (!(error instanceof Error) || error instanceof BufferFullError) return false
+  if (error instanceof ServerError) return unansweredByKafka.has(error.code)
+  if (error instanceof ZooKeeperError) return unansweredByZooKeeper.has(error.code)
+  // The other retriable errors are lost connections, and a schema registry that does not answer.
+  if (error instanceof DeliveryTimeoutError || (error instanceof KafkaError && error.isRetriable)) return true
+  return isUnanswered(error.cause)
 }
 
 function statusOf(error: Error): Status {

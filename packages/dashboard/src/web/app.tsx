@@ -9,7 +9,7 @@ import { RangeSwitch } from './components/range-switch.tsx'
 import { Sidebar } from './components/sidebar.tsx'
 import { span } from './format.ts'
 import { Keys, openPalette } from './keyboard.tsx'
-import { bypass, freshness, live, me, whyHidden } from './live.ts'
+import { bypass, freshness, live, me, usersFileProblem, whyHidden } from './live.ts'
 import { path } from './location.ts'
 import { Access } from './pages/access.tsx'
 import { Alerts } from './pages/alerts.tsx'
@@ -48,6 +48,7 @@ export function App() {
           <ClusterBar />
           <Bypass />
           <StaleNotice />
+          <RejectedUsersFile />
           <Page />
           {live.value === null && usesLiveState.test(path.value.join('/')) ? <Loading /> : null}
         </main>
@@ -142,6 +143,15 @@ function Freshness() {
     <output class={`freshness ${isPartial ? 'old' : kind}`} title={reason ?? ''}>
       {text}
     </output>
+  )
+}
+
+function RejectedUsersFile() {
+  if (usersFileProblem.value === undefined) return null
+  return (
+    <p class="banner bad" role="status">
+      The users file was rejected, so the previous users keep their access. {usersFileProblem.value}
+    </p>
   )
 }
 

@@ -4,7 +4,7 @@ import { isSilencedBy } from '@vivarium/monitor/silencing'
 import { entriesOf } from '../api/alert-entries.ts'
 import type { Brief, BriefSnapshot, BriefUpdate, Sample, ThroughputSample } from '../api/live.ts'
 import { isAbout } from '../api/parts.ts'
-import { includesRole, type Me, type Role } from '../api/users.ts'
+import { includesRole, isRestricted, type Me, type Role } from '../api/users.ts'
 import { resolve } from './base-path.ts'
 import { listen } from './client.ts'
 
@@ -26,6 +26,8 @@ export const otherClusters = computed(() => setup.value.otherClusters ?? [])
 export const lacks = computed(() => setup.value.lacks)
 export const restartCommand = computed(() => setup.value.restartCommand)
 export const me = computed((): Me => setup.value.me ?? { name: null, role: 'administer', canLogOut: false })
+export const hasAudit = computed(() => setup.value.hasAudit === true)
+export const seesLogs = computed(() => !isRestricted(me.value))
 /** null until the first message from the server. */
 export const live: Signal<Brief | null> = signal(null)
 /** The number of snapshots received. Each snapshot discards the samples that were collected before it. */
@@ -40,6 +42,7 @@ const maxAgeMs = signal(defaultMaxAgeMs)
 const trouble = signal<string | null>(null)
 /** Set while Kafka does not deliver the monitor's records. */
 export const bypass: Signal<BriefUpdate['bypass']> = signal(undefined)
+export const usersFileProblem = signal<string | undefined>(undefined)
 const isConnected = signal(true)
 
 export const firing = computed(() => live.value?.alerts.filter(alert => alert.state === 'firing') ?? [])
@@ -49,9 +52,11 @@ export function may(role: Exclude<Role, 'read'>): boolean {
   return !setup.value.isReadOnly && includesRole(me.value.role, role)
 }
 
-/** Returns the reason why a page is hidden for this cluster, or null if the page is available. */
+/** Returns the reason why a page is hidden for this cluster or this user, or null if the page is available. */
 export function whyHidden(path: string): string | null {
   if (isAbout(lacks.value, path)) return `This cluster has no ${lacks.value}`
+  if (path === '/logs' && !seesLogs.value)
+    return 'Logs are not open to users who are restricted to some topics or groups'
   if (path === '/connectors' && setup.value.hasConnect === false) return 'Kafka Connect is not configured'
   return path === '/schemas' && setup.value.hasRegistry === false ? 'No schema registry is configured' : null
 }
@@ -116,6 +121,7 @@ function take(message: BriefUpdate): void {
     maxAgeMs: maxAge = defaultMaxAgeMs,
     trouble: reason,
     bypass: bypassed,
+    usersFileProblem: rejection,
     samples: more,
     throughput: flow,
     ...changes
@@ -124,6 +130,7 @@ function take(message: BriefUpdate): void {
   lastDataMs.value = last
   maxAgeMs.value = maxAge
   trouble.value = reason
+  usersFileProblem.value = rejection
   if (bypassed?.problem !== bypass.value?.problem) bypass.value = bypassed
   if (more) samples.value = [...samples.value, ...more].slice(-maxSamples)
   if (flow) throughput.value = [...throughput.value, ...flow].slice(-maxSamples)

@@ -16,7 +16,7 @@ export interface AlertFacts {
     | 'expired-certificate'
     | 'unregistered'
     | undefined
-  /** The topics of the partitions that the summary lists. */
+  /** The topics that the summary names, also as a part of a partition's name. */
   topics?: string[] | undefined
   /** The record that a stuck group does not get past. */
   record?: { topic: string; partition: number; offset: number } | undefined

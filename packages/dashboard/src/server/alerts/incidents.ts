@@ -3,10 +3,13 @@ import { episodeOf, factsOf, subjectsOf } from '@vivarium/monitor/internal'
 import type { Clock } from '@vivarium/platform'
 import { within } from '@vivarium/platform/internal/base'
 import type { Incident, IncidentStatus, TimelineEvent } from '../../api/incidents.ts'
+import { isRestricted } from '../../api/users.ts'
 import { alertEvents } from '../history/events.ts'
 import type { History } from '../history/history.ts'
 import { RequestError } from '../http.ts'
 import type { LiveState } from '../live/live-state.ts'
+import { everybody, type User } from '../users/user.ts'
+import { visibleTo } from '../users/visible-names.ts'
 import { assumedMs, type Diagnosis, diagnoseEpisode, recurrenceOf } from './diagnosis.ts'
 import { episodesOf } from './episodes.ts'
 import { failureOf } from './failures.ts'
@@ -30,7 +33,10 @@ const sameChangeMs = 10_000
 const maxEvents = 60
 const maxLogKinds = 25
 
-/** Builds incident reports from the alerts, samples and logs that the monitor has recorded. */
+/**
+ * Builds incident reports from the alerts, samples and logs that the monitor has recorded. A report quotes its sources,
+ * so that of a restricted user is built without logs, and only from the alerts that this user sees.
+ */
 export class Incidents {
   readonly #clock: Clock
   readonly #history: History
@@ -45,14 +51,15 @@ export class Incidents {
   /**
    * Returns the status of an incident. `id` is the alert's fingerprint and start time, joined by a hyphen.
    */
-  async diagnose(id: string): Promise<IncidentStatus> {
-    return (await this.#diagnose(id)).status
+  async diagnose(id: string, user: User = everybody): Promise<IncidentStatus> {
+    return (await this.#diagnose(id, user)).status
   }
 
-  async #diagnose(id: string): Promise<Diagnosis> {
+  async #diagnose(id: string, user: User): Promise<Diagnosis> {
     const nowMs = Date.now()
     const startsAt = Number(/-(\d{1,15})$/.exec(id)?.[1])
-    const missing = new RequestError(404, `There is no incident ${id}. Alerts are kept for 30 days`)
+    const scope = isRestricted(user) ? ' about the topics and groups that are open to you' : ''
+    const missing = new RequestError(404, `There is no incident ${id}${scope}. Alerts are kept for 30 days`)
     if (Number.isNaN(startsAt)) throw missing
     const reading = this.#transitionsAround(id, startsAt, nowMs)
     // After a dashboard restart, earlier alerts must be read from Kafka, which may be down. The current
@@ -61,9 +68,10 @@ export class Incidents {
     const isOpen = this.#live.snapshot(nowMs).alerts.some(alert => episodeOf(alert) === id)
     const stored = await (isOpen ? within(this.#clock, storedAlertsTimeoutMs, reading) : reading)
     const transitions = stored ?? this.#history.recentTransitions
-    const { alerts, history: latest, brokers, servers } = this.#live.snapshot(nowMs)
+    const { alerts: open, history: latest, brokers, servers } = this.#live.snapshot(nowMs)
+    const alerts = visibleTo(user, open)
     const samples = this.#history.recentBrokers
-    const episodes = episodesOf([...transitions, ...latest], alerts, samples)
+    const episodes = episodesOf(visibleTo(user, [...transitions, ...latest]), alerts, samples)
     const own = episodes.get(id)
     if (own === undefined) throw missing
     const all = [...episodes.values()]
@@ -84,8 +92,8 @@ export class Incidents {
     return [...transitions, ...(await this.#history.transitions({ from: range.to, to: nowMs }))]
   }
 
-  async describe(id: string): Promise<Incident> {
-    const diagnosis = await this.#diagnose(id)
+  async describe(id: string, user: User = everybody): Promise<Incident> {
+    const diagnosis = await this.#diagnose(id, user)
     const { alert, causes, present, endsAt } = diagnosis.status
     const nowMs = Date.now()
     const startsAt = Math.min(...causes.map(cause => cause.startsAt))
@@ -94,8 +102,8 @@ export class Incidents {
     const endMs = present === null ? (endsAt ?? alert.startsAt + assumedMs) + minuteMs : nowMs
     const range = { from, to: Math.max(startsAt, Math.min(endMs, nowMs, from + maxRangeMs)) }
     const [changes, entries] = await Promise.all([
-      this.#history.events(range, this.#live.snapshot(nowMs).alerts),
-      this.#history.notableLogs(range, startsAt),
+      this.#history.events(range, this.#live.snapshot(nowMs).alerts, user),
+      isRestricted(user) ? [] : this.#history.notableLogs(range, startsAt),
     ])
 
     const { alerts } = this.#live.snapshot(nowMs)

@@ -38,7 +38,11 @@ export class Silences {
       const { errors } = error as AggregateError
       for (const failure of errors) reportIfBug(failure)
       const [kafka, monitor] = errors.map(({ message }) => message)
-      throw new RequestError(502, `Neither Kafka (${kafka}) nor the monitor (${monitor}) accepted the change`)
+      throw new RequestError(
+        502,
+        `Neither Kafka (${kafka}) nor the monitor (${monitor}) confirmed the change`,
+        { cause: errors[0] },
+      )
     }
   }
 

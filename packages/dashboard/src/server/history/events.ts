@@ -134,11 +134,3 @@ export function brokerEvents(samples: readonly BrokersRecord[], context: Context
     }
   return events
 }
-
-/** For a user who is restricted to some topics, removes the changes of everything else. */
-export function withVisibleChanges<T extends Partial<Pick<ClusterEvent, 'ts' | 'subject' | 'setting'>>>(
-  events: readonly T[],
-  isOpen: (topic: string) => boolean,
-): T[] {
-  return events.filter(({ setting, subject = '' }) => setting === undefined || isOpen(subject))
-}

@@ -13,6 +13,8 @@ import type { AlertRecord, BrokersRecord, MetricsRecord } from '@vivarium/monito
 import type { Clock } from '@vivarium/platform'
 import { within } from '@vivarium/platform/internal/base'
 import type { ClusterEvent, PastCharts, PastGroup, TimeRange } from '../../api/history.ts'
+import { everybody, type User } from '../users/user.ts'
+import { visibleTo, withVisibleChanges } from '../users/visible-names.ts'
 import { stepOf } from './chart-points.ts'
 import { alertEvents, brokerEvents, serverEvents } from './events.ts'
 import { LogKinds, type Remembered } from './log-kinds.ts'
@@ -185,7 +187,11 @@ export class History {
    * Returns alerts, restarts and elections, oldest first. If no range is given, returns the last hour's
    * events from memory. `open` are the open alerts, whose transitions may be unreadable during an outage.
    */
-  async events(asked: TimeRange, open: readonly AlertRecord[] = []): Promise<ClusterEvent[]> {
+  async events(
+    asked: TimeRange,
+    open: readonly AlertRecord[] = [],
+    user: User = everybody,
+  ): Promise<ClusterEvent[]> {
     const recent = this.#recent
     const range = asked.to === 0 ? { from: Date.now() - hourMs, to: Date.now() + hourMs } : asked
     const [transitions, servers, brokers] =
@@ -198,9 +204,9 @@ export class History {
           ])
     const context = { alerts: [...transitions, ...open], stepMs: asked.to === 0 ? 0 : stepOf(range) }
     const events = [
-      ...alertEvents(transitions),
+      ...alertEvents(visibleTo(user, transitions)),
       ...serverEvents(servers, context),
-      ...brokerEvents(brokers, context),
+      ...brokerEvents(withVisibleChanges(user, brokers), context),
     ]
     return inRange(events, range).sort((a, b) => a.ts - b.ts)
   }

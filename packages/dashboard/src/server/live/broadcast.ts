@@ -4,8 +4,7 @@ import { streamSSE } from 'hono/streaming'
 import type { Snapshot, Update } from '../../api/live.ts'
 import { withVisibleErrors } from '../users/connector-errors.ts'
 import { visitOf } from '../users/permissions.ts'
-import type { User } from '../users/user.ts'
-import { visibleTo } from '../users/visible-names.ts'
+import { visibleUpdate } from '../users/visible-names.ts'
 import { summarize } from './summarize.ts'
 
 /** The maximum number of pages that listen at the same time. Each page holds a connection. */
@@ -50,7 +49,7 @@ export class Broadcast {
     }
     const isBrief = c.req.query('brief') === 'true'
     const shown = (update: Update) => {
-      const visible = withVisibleNames(user, update)
+      const visible = visibleUpdate(user, update, this.#snapshot)
       return withVisibleErrors(isBrief ? summarize(visible) : visible, masks)
     }
     const first = () => {
@@ -90,15 +89,4 @@ export class Broadcast {
       stop()
     })
   }
-}
-
-/** Filters everything but the alerts, which all users see. */
-function withVisibleNames(user: User, update: Update): Update {
-  const { alerts, history, ...rest } = update
-  if (rest.brokers != null && user.topics !== undefined) {
-    // These fields describe topics and their clients in their own terms, and no page needs them.
-    const { changes, clientFailures, trafficDrops, ...brokers } = rest.brokers
-    rest.brokers = brokers
-  }
-  return { ...update, ...visibleTo(user, rest) }
 }

@@ -3,6 +3,7 @@ import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { isErrorHeader, originHeader } from '../../api/dead-letters.ts'
 import type { ReplayRequest, SkipReason } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
+import { protectAuditTopic } from '../users/audit-protection.ts'
 import type { Payload } from './decoder.ts'
 import type { Metadata, ScannedRecord } from './record.ts'
 
@@ -115,6 +116,7 @@ export class Copier {
 
   async #addTarget(topic: string): Promise<number> {
     this.#demandOpen(topic)
+    protectAuditTopic(topic)
     const { partitions } = await this.#cluster.topic(topic)
     this.targets.set(topic, partitions.length)
     return partitions.length

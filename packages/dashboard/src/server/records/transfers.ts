@@ -63,12 +63,13 @@ export class Transfers {
 
   /**
    * Resolves when the import has ended. If a line is invalid, the records before it may already have been
-   * produced. A preview finds invalid lines without producing anything.
+   * produced, and `onIncomplete` gets their number. A preview finds invalid lines without producing anything.
    */
   async import(
     requester: Requester,
     query: ImportQuery,
     upload: { body: AsyncIterable<Uint8Array>; sizeBytes: number | null },
+    onIncomplete: (written: number) => void = () => {},
   ): Promise<TransferView> {
     const { cluster, schemas, formats } = this.#records
     const topic = await cluster.topic(requester.topic)
@@ -96,19 +97,24 @@ export class Transfers {
         ? converter.run(file, transfer, async () => {})
         : this.#producing(send => converter.run(file, transfer, send)),
     )
-    if (!isPreview && transfer.view.state !== 'done') transfer.view.notices.unshift(converter.advice)
+    if (!isPreview && transfer.view.state !== 'done') {
+      transfer.view.notices.unshift(converter.advice)
+      onIncomplete(transfer.view.written)
+    }
     if (error === null) return transfer.view
     const before = isPreview
       ? ''
       : ` (${transfer.view.written} records were imported before). ${converter.advice}`
-    throw new RequestError(error instanceof RequestError ? error.status : 502, error.message + before)
+    throw new RequestError(error instanceof RequestError ? error.status : 502, error.message + before, {
+      cause: error,
+    })
   }
 
   /** Resolves when the replay has started. `onEnd` gets its result, and `onRevoked` is that of the user's visit. */
   async replay(
     requester: Requester,
     request: ReplayRequest,
-    onEnd: (view: TransferView) => void,
+    onEnd: (view: TransferView, error: Error | null) => void,
     onRevoked?: Visit['onRevoked'],
   ): Promise<TransferView> {
     await this.#checkCopying(requester, request.to)
@@ -127,9 +133,9 @@ export class Transfers {
         await this.#producing(send => this.#replay(scan, requester, request, transfer, send))
       })
       .finally(release)
-      .then(() => {
+      .then(error => {
         if (this.#replaying.get(topic) === ended) this.#replaying.delete(topic)
-        onEnd(transfer.view)
+        onEnd(transfer.view, error)
       })
     this.#replaying.set(topic, ended)
     return transfer.view

@@ -6,7 +6,7 @@ import { may } from '../users/permissions.ts'
 
 const auditQuery = z.object({ search: z.string().max(1000).default('') })
 
-/** `audit`: null on a page that asks for no names. */
+/** `audit`: null if the dashboard asks for neither a name nor its token. */
 export function auditRoutes(audit: Audit | null) {
   return new Hono().get(
     '/',

@@ -3,7 +3,7 @@ import { errorName } from '@vivarium/kafka-protocol'
 import { Hono } from 'hono'
 import { brokerConfigChange } from '../../api/brokers.ts'
 import type { Brokers } from '../brokers/brokers.ts'
-import { body, RequestError } from '../http.ts'
+import { body, RequestError, resultOf } from '../http.ts'
 import { isOpenTo, may, visitOf } from '../users/permissions.ts'
 import { requireAllTopics } from './whole-cluster.ts'
 
@@ -28,10 +28,9 @@ export function brokerRoutes(brokers: Brokers) {
           const value = change.value === null ? '(removed)' : isPublic ? change.value : '***'
           note({ action: `${action}=${value}`, result: 'done' })
         } catch (error) {
-          const isRefused = error instanceof RequestError && error.status === 403
           // The broker's message can quote the value.
           const reason = error instanceof ServerError ? errorName(error.code) : (error as Error).message
-          note({ action, result: isRefused ? 'refused' : 'failed', reason })
+          note({ action, result: resultOf(error), reason })
           throw error
         }
         return c.json({ done: true } as const)

@@ -8,7 +8,7 @@ import { requireAllTopics } from './whole-cluster.ts'
 export function electionRoutes(topics: Topics) {
   return new Hono().post(
     '/',
-    may('administer', 'elect {type} leaders {topic:topic} {partition=}'),
+    may('administer', 'elect {type} leaders {source:topic} {partition=}'),
     body(election),
     async c => {
       const wanted = c.req.valid('json')

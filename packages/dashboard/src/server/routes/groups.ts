@@ -15,7 +15,7 @@ export function groupRoutes(groups: Groups) {
     )
     .post(
       '/:id/offsets',
-      may('write', 'reset the offsets of group {group:id} in {topic:topic} {partition=} {to=} {at=}', {
+      may('write', 'reset the offsets of group {group:id} in {source:topic} {partition=} {to=} {at=}', {
         hasPreview: true,
       }),
       body(offsetReset),
@@ -23,7 +23,7 @@ export function groupRoutes(groups: Groups) {
     )
     .post(
       '/:id/skip',
-      may('write', 'skip record {partition}:{offset} of {topic:topic} for group {group:id}'),
+      may('write', 'skip record {partition}:{offset} of {source:topic} for group {group:id}'),
       body(recordToSkip),
       async c => c.json(await groups.skip(groupIdIn(c.req.param('id')), c.req.valid('json'))),
     )
@@ -34,7 +34,7 @@ export function groupRoutes(groups: Groups) {
       '/:id/skip-job',
       may(
         'write',
-        'skip job {partition}:{offset} of {topic:topic} for group {group:id} {topic:deadLetterTopic=}',
+        'skip job {partition}:{offset} of {source:topic} for group {group:id} {topic:deadLetterTopic=}',
       ),
       body(jobToSkip),
       async c => {
@@ -44,7 +44,7 @@ export function groupRoutes(groups: Groups) {
     )
     .delete(
       '/:id/offsets/:topic',
-      may('write', 'delete the offsets of group {group:id} in {topic:topic}'),
+      may('write', 'delete the offsets of group {group:id} in {source:topic}'),
       async c => {
         await groups.deleteOffsets(groupIdIn(c.req.param('id')), c.req.param('topic'))
         return c.json({ done: true } as const)

@@ -2,7 +2,6 @@ import { serviceTopics } from '@vivarium/monitor/internal/system-topics'
 import { Hono } from 'hono'
 import { groupIdIn } from '../../api/group-path.ts'
 import { recentOrRange, type TimeRange, timeRange } from '../../api/history.ts'
-import { withVisibleChanges } from '../history/events.ts'
 import type { History } from '../history/history.ts'
 import { clusterSeries, topicSeries } from '../history/series.ts'
 import { query } from '../http.ts'
@@ -38,13 +37,11 @@ export function historyRoutes(past: History, live: LiveState) {
       c.json(await past.group(groupIdIn(c.req.param('id')), c.req.valid('query'))),
     )
     .get('/events', may('read', 'see the past'), query(recentOrRange), async c => {
-      const events = withVisibleChanges(
-        await past.events(c.req.valid('query'), live.snapshot(Date.now()).alerts),
-        isOpenTo(c, 'topic'),
-      )
-      return c.json(withVisibleErrors(events, visitOf(c).masks))
+      const { user, masks } = visitOf(c)
+      const events = await past.events(c.req.valid('query'), live.snapshot(Date.now()).alerts, user)
+      return c.json(withVisibleErrors(events, masks))
     })
-    .get('/alerts', may('read', 'see the past', { isUnfiltered: true }), query(recentOrRange), async c => {
+    .get('/alerts', may('read', 'see the past'), query(recentOrRange), async c => {
       const range = c.req.valid('query')
       const alerts = range.to === 0 ? live.history : await past.alerts(range)
       return c.json(withVisibleErrors(alerts, visitOf(c).masks))

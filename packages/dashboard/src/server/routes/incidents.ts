@@ -5,11 +5,10 @@ import { acknowledgement } from '../../api/alerts.ts'
 import { isAlertInScope } from '../../api/users.ts'
 import type { Incidents } from '../alerts/incidents.ts'
 import type { Silences } from '../alerts/silences.ts'
-import { withVisibleChanges } from '../history/events.ts'
 import { query, RequestError } from '../http.ts'
 import type { LiveState } from '../live/live-state.ts'
 import { withVisibleErrors } from '../users/connector-errors.ts'
-import { isOpenTo, may, visitOf } from '../users/permissions.ts'
+import { may, visitOf } from '../users/permissions.ts'
 
 /**
  * The maximum lifetime of an acknowledgement. Normally, an acknowledgement ends earlier, when its alert
@@ -45,13 +44,14 @@ export function incidentRoutes(incidents: Incidents, silences: Silences, live: L
   }
   const options = { checksScope: true }
   return new Hono()
-    .get('/:id', may('read', 'see incident {id}', { isUnfiltered: true }), async c => {
-      const incident = withVisibleErrors(await incidents.describe(c.req.param('id')), visitOf(c).masks)
-      return c.json({ ...incident, timeline: withVisibleChanges(incident.timeline, isOpenTo(c, 'topic')) })
+    .get('/:id', may('read', 'see incident {id}'), async c => {
+      const { user, masks } = visitOf(c)
+      return c.json(withVisibleErrors(await incidents.describe(c.req.param('id'), user), masks))
     })
-    .get('/:id/status', may('read', 'see incident {id}', { isUnfiltered: true }), async c =>
-      c.json(withVisibleErrors(await incidents.diagnose(c.req.param('id')), visitOf(c).masks)),
-    )
+    .get('/:id/status', may('read', 'see incident {id}'), async c => {
+      const { user, masks } = visitOf(c)
+      return c.json(withVisibleErrors(await incidents.diagnose(c.req.param('id'), user), masks))
+    })
     .put(
       '/:id/acknowledgement',
       may('write', 'acknowledge incident {id}', options),

@@ -6,11 +6,11 @@ import { may } from '../users/permissions.ts'
 
 export function logRoutes(history: History) {
   return new Hono()
-    .get('/kinds', may('read', 'see the logs', { isUnfiltered: true }), query(logQuery), async c => {
+    .get('/kinds', may('read', 'see the logs', { isFreeText: true }), query(logQuery), async c => {
       const wanted = c.req.valid('query')
       return c.json((await history.logs(wanted)).kinds(wanted))
     })
-    .get('/entries', may('read', 'see the logs', { isUnfiltered: true }), query(entryQuery), async c => {
+    .get('/entries', may('read', 'see the logs', { isFreeText: true }), query(entryQuery), async c => {
       const wanted = c.req.valid('query')
       return c.json((await history.logs(wanted)).entries(wanted))
     })

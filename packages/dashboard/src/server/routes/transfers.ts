@@ -1,6 +1,6 @@
 import { Hono } from 'hono'
 import { exportQuery, importQuery, recordCopies, replayRequest } from '../../api/records.ts'
-import { body, disconnect, hasJsonBody, query, RequestError } from '../http.ts'
+import { body, disconnect, hasJsonBody, query, RequestError, resultOf } from '../http.ts'
 import type { Transfers } from '../records/transfers.ts'
 import { maskFor } from '../users/masks.ts'
 import { may, visitOf } from '../users/permissions.ts'
@@ -36,8 +36,13 @@ export function transferRoutes(transfers: Transfers) {
           )
         const reader = file.getReader()
         const upload = { body: chunksOf(reader), sizeBytes: Number(c.req.header('content-length')) || null }
+        const noteIncomplete = (written: number) => {
+          if (written === 0) return
+          const action = `import only the first ${written} records of a file to ${c.req.param('name')}`
+          visitOf(c).note({ action, result: 'done' })
+        }
         try {
-          return c.json(await transfers.import(requesterOf(c), c.req.valid('query'), upload))
+          return c.json(await transfers.import(requesterOf(c), c.req.valid('query'), upload, noteIncomplete))
         } finally {
           await drain(reader)
         }
@@ -45,7 +50,7 @@ export function transferRoutes(transfers: Transfers) {
     )
     .post(
       '/:name/replays',
-      may('write', 'replay records of {topic:name} {topic:to=}'),
+      may('write', 'replay records of {source:name} {topic:to=}'),
       body(replayRequest),
       async c => {
         const { note, conditions, onRevoked } = visitOf(c)
@@ -54,10 +59,12 @@ export function transferRoutes(transfers: Transfers) {
         const started = await transfers.replay(
           requester,
           c.req.valid('json'),
-          ({ state, written, targets, error }) =>
+          ({ state, written, targets }, error) =>
             note({
               action: `replay ${written} records of ${requester.topic} to ${targets.join(', ') || 'no topic'}`,
-              ...(state === 'done' ? { result: 'done' } : { result: 'failed', reason: error ?? 'cancelled' }),
+              ...(state === 'done'
+                ? { result: 'done' }
+                : { result: resultOf(error), reason: error?.message ?? 'cancelled' }),
             }),
           onRevoked,
         )
@@ -66,7 +73,7 @@ export function transferRoutes(transfers: Transfers) {
     )
     .post(
       '/:name/copies',
-      may('write', 'copy records of {topic:name} to {topic:to}'),
+      may('write', 'copy records of {source:name} to {topic:to}'),
       body(recordCopies),
       async c =>
         c.json({ done: true, ...(await transfers.copy(requesterOf(c), c.req.valid('json'))) } as const, 201),

@@ -157,7 +157,12 @@ export class Audit {
     if (!this.#hasTopic) {
       if ((await this.#cluster.refresh([auditTopic])).length === 0) {
         const replicationFactor = Math.min(replicas, this.#cluster.brokers.size)
-        const configs = { 'retention.ms': String(keptMs) }
+        // Without its own values, the topic would follow the brokers' defaults, which users of the dashboard can change.
+        const configs = {
+          'retention.ms': String(keptMs),
+          'retention.bytes': '-1',
+          'cleanup.policy': 'delete',
+        }
         await this.#admin.createTopics([{ name: auditTopic, partitions: 1, replicationFactor, configs }])
       }
       this.#hasTopic = true

@@ -1,9 +1,11 @@
 import { assert } from '@vivarium/platform'
 import type { Context, MiddlewareHandler } from 'hono'
 import { type AuditEntry, includesRole, isRestricted, type Role } from '../../api/users.ts'
-import { addressOf, hasJsonBody, RequestError } from '../http.ts'
+import { addressOf, hasJsonBody, RequestError, resultOfRequest } from '../http.ts'
+import { safeMethods } from '../web-server/guard.ts'
+import { auditTopicProblem } from './audit-protection.ts'
 import type { MaskRule } from './masks.ts'
-import { everybody, type Kind, mayUse, type User } from './user.ts'
+import { auditTopic, everybody, type Kind, mayUse, type User } from './user.ts'
 import { visibleTo } from './visible-names.ts'
 
 /** Longest description of a refused action. Anybody can cause those, and they have changed nothing. */
@@ -30,15 +32,32 @@ export interface Visit extends Access {
 
 /** Lets everybody do everything. */
 export const openToAll: MiddlewareHandler = (c, next) => {
-  receive(c, {
-    user: everybody,
-    canLogOut: false,
-    masks: [],
-    conditions: [],
-    onRevoked: () => () => {},
-    note: () => {},
-  })
+  receive(
+    c,
+    unnamedVisit(() => {}),
+  )
   return next()
+}
+
+/**
+ * Lets the holders of the token do everything, and records their changes. It does not record reads, because the first
+ * entry creates a topic, which a dashboard that only watches a cluster must not do.
+ */
+export function openToTokenHolders(note: (entry: AuditEntry) => void): MiddlewareHandler {
+  return (c, next) => {
+    const isChange = !safeMethods.includes(c.req.method)
+    // A replay ends after its connection has closed.
+    const address = addressOf(c)
+    const visit = unnamedVisit(entry => {
+      if (isChange) note({ ts: Date.now(), person: '(token)', address, ...entry })
+    })
+    receive(c, visit)
+    return next()
+  }
+}
+
+function unnamedVisit(note: Visit['note']): Visit {
+  return { user: everybody, canLogOut: false, masks: [], conditions: [], onRevoked: () => () => {}, note }
 }
 
 /** Remembers who has sent a request. */
@@ -82,12 +101,15 @@ export type Declaration = MiddlewareHandler & { readonly role: Role }
  * - `{topic:name}`, `{group:id}` and `{subject:subject}` also require that the user has access to the named
  *   topic, group or subject,
  * - `{topics:also}` requires the same for a list of topics. The list may contain patterns, which the handler
- *   must match only against topics that the user may access.
+ *   must match only against topics that the user may access,
+ * - `{source:name}` is a topic whose records and configuration the action leaves as they are. Any other topic of an
+ *   action that needs more than the role `read` counts as changed, and so must not be that of the audit log.
  *
  * An action that needs more than the role `read`, and names no topic, group or subject, affects the whole cluster. By
  * default, restricted users may not take it. Set `checksScope` if the handler checks the user's scope itself instead.
  *
- * Closed names are removed from the JSON reply (`visible-names.ts`), unless it `isUnfiltered`, as logs and alerts are.
+ * Closed names are removed from the JSON reply (`visible-names.ts`). That is impossible if the reply `isFreeText`, as
+ * logs are, so restricted users are refused then.
  *
  * The audit log records every action that needs more than the role `read`, and every action with `isNoted`.
  * With `hasPreview`, previews are not logged. With `quotesRecords`, error messages are not logged.
@@ -100,33 +122,38 @@ export function may(
     checksScope = false,
     hasPreview = false,
     quotesRecords = false,
-    isUnfiltered = false,
+    isFreeText = false,
   } = {},
 ): Declaration {
-  const isClusterWide = role !== 'read' && !checksScope && !/\{(topic|group|subject):/.test(action)
+  const isClusterWide = role !== 'read' && !checksScope && !/\{(topic|source|group|subject):/.test(action)
   const handler: MiddlewareHandler = async (c, next) => {
     const values = await valuesIn(c)
     const { user, note, conditions } = visitOf(c)
     const described = describe(action, values)
-    const problemOf = (user: User) =>
-      !includesRole(user.role, role)
-        ? `that needs the role ${role}`
-        : isClusterWide && isRestricted(user)
-          ? 'that affects the whole cluster, and they are restricted to some topics or groups'
-          : hiddenFrom(user, action, values)
+    const changesAuditTopic =
+      role !== 'read' &&
+      namesIn(action, values).some(({ declared, name }) => declared === 'topic' && name === auditTopic)
+    const problemOf = (user: User) => {
+      if (!includesRole(user.role, role)) return `that needs the role ${role}`
+      if (isClusterWide && isRestricted(user))
+        return 'that affects the whole cluster, and they are restricted to some topics or groups'
+      if (isFreeText && isRestricted(user))
+        return 'that text can name any topic or group, and they are restricted to some'
+      if (changesAuditTopic) return `the topic ${auditTopicProblem}`
+      return hiddenFrom(user, action, values)
+    }
     const problem = problemOf(user)
     if (problem !== null) {
       const action = shortened(described)
       note({ action, result: 'refused', reason: shortened(problem) }, { isPolled: c.req.method === 'GET' })
-      throw new RequestError(403, `${user.name} may not ${action}: ${problem}`)
+      throw new RequestError(403, `${user.name ?? 'You'} may not ${action}: ${problem}`)
     }
     conditions.push(access => problemOf(access.user) === null)
-    if (!isUnfiltered) filterReply(c)
+    filterReply(c)
     await next()
     if (!isNoted || (hasPreview && values.isPreview === true)) return
     const reason = (quotesRecords ? null : c.error?.message) ?? `status ${c.res.status}`
-    if (c.res.ok) note({ action: described, result: 'done' })
-    else note({ action: described, result: c.res.status === 403 ? 'refused' : 'failed', reason })
+    note({ action: described, result: resultOfRequest(c), ...(!c.res.ok && { reason }) })
   }
   return Object.assign(handler, { role })
 }
@@ -152,7 +179,7 @@ export function demandDeclarations(
     assert(declared.has(nameOf(route)), `${nameOf(route)} declares a role, with may(…)`)
 }
 
-const placeholders = / ?\{(?:(topics?|group|subject):)?(\w+)(=?)\}/g
+const placeholders = / ?\{(?:(topics?|source|group|subject):)?(\w+)(=?)\}/g
 
 /**
  * Collects a request's values. As in the handlers, the path takes precedence over the body, and the body over
@@ -185,15 +212,21 @@ function shown(value: unknown): string {
 
 /** The reason why a user may not use one of the names in an action; null if they may use all. */
 function hiddenFrom(user: User, action: string, values: Readonly<Record<string, unknown>>): string | null {
-  for (const [, declared, field] of action.matchAll(placeholders)) {
-    if (declared === undefined) continue
-    const kind = declared === 'topics' ? 'topic' : (declared as Kind)
-    const isName = (text: string) => text !== '' && !(declared === 'topics' && text.includes('*'))
+  const hidden = namesIn(action, values).find(({ kind, name }) => !mayUse(user, kind, name))
+  return hidden === undefined ? null : `the ${hidden.kind} ${hidden.name} is not open to them`
+}
+
+/** The topics, groups and subjects that a request names. `declared` is the word in the placeholder. */
+function namesIn(action: string, values: Readonly<Record<string, unknown>>) {
+  return [...action.matchAll(placeholders)].flatMap(([, declared, field]) => {
+    if (declared === undefined) return []
+    const kind: Kind = declared === 'group' || declared === 'subject' ? declared : 'topic'
     const text = shown(values[field!])
     // Some requests take a comma-separated list of topics. Group and subject names may contain commas, so
     // they are not split.
-    for (const name of kind === 'topic' ? text.split(',').map(part => part.trim()) : [text])
-      if (isName(name) && !mayUse(user, kind, name)) return `the ${kind} ${name} is not open to them`
-  }
-  return null
+    const names = kind === 'topic' ? text.split(',').map(part => part.trim()) : [text]
+    return names
+      .filter(name => name !== '' && !(declared === 'topics' && name.includes('*')))
+      .map(name => ({ declared, kind, name }))
+  })
 }

@@ -1,4 +1,5 @@
 import { raisedAlerts, zookeeperClients } from '@vivarium/kafka-client/monitoring'
+import { isSystemTopic } from '@vivarium/monitor/internal/system-topics'
 import { matchesAny } from '../../api/patterns.ts'
 import { includesRole, isRestricted, type Role } from '../../api/users.ts'
 
@@ -19,7 +20,7 @@ export const everybody: User = { name: null, role: 'administer', seesMasked: tru
 /** Kinds of names to which a user can be limited. */
 export type Kind = 'topic' | 'group' | 'subject'
 
-/** Only administrators may read or change this topic. */
+/** Only administrators may read this topic, and nobody may change it (`audit-protection.ts`). */
 export const auditTopic = 'dashboard-audit'
 /** The monitor reads silences from this topic, so a record in it can silence any alert. */
 export const silencesTopic = 'alert-silences'
@@ -37,5 +38,7 @@ export function mayUse(user: User, kind: Kind, name: string): boolean {
   if (isForAdministrators && !includesRole(user.role, 'administer')) return false
   // A record in either topic affects alerts beyond the user's own topics and groups.
   if ((topic === silencesTopic || topic === raisedAlerts.name) && isRestricted(user)) return false
+  // The records of a system topic name other topics and groups, so a pattern such as `*-lag` is not enough.
+  if (isSystemTopic(topic) && isRestricted(user)) return user.topics?.includes(topic) === true
   return matchesAny(user.topics, topic)
 }

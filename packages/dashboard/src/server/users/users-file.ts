@@ -57,6 +57,9 @@ const schema = z.strictObject({
 
 export type UsersSettings = z.output<typeof schema>
 
+/** The name of the alert that the dashboard raises while it rejects its users file. */
+export const rejectedUsersAlert = 'UsersFileRejected'
+
 /** A change to the file takes effect within this time. */
 const freshForMs = 1_000
 const page = 'docs/guides/dashboard-logins.md'
@@ -69,6 +72,7 @@ export class UsersFile {
   #settings: UsersSettings
   #modifiedMs: number
   #checkedMs: number = performance.now()
+  #problem: string | null = null
 
   private constructor(
     path: string,
@@ -89,6 +93,11 @@ export class UsersFile {
     return new UsersFile(path, world, { settings, modifiedMs })
   }
 
+  /** Why the file was rejected when it was last read; null if it is in effect. */
+  get problem(): string | null {
+    return this.#problem
+  }
+
   /**
    * Returns the current settings. If the file has become invalid, logs the error and keeps the last valid
    * settings.
@@ -98,20 +107,26 @@ export class UsersFile {
     if (nowMs - this.#checkedMs < freshForMs) return this.#settings
     this.#checkedMs = nowMs
     const modifiedMs = (await this.#disk.stat(this.#path))?.modifiedMs ?? 0
-    if (modifiedMs === this.#modifiedMs) return this.#settings
+    // A rejected file is read again even if it is unchanged, because its permissions may have been the problem.
+    if (modifiedMs === this.#modifiedMs && this.#problem === null) return this.#settings
     this.#modifiedMs = modifiedMs
     try {
       this.#settings = await readUsers(this.#disk, this.#path, this.#log)
+      this.#problem = null
       this.#log.info(`Read ${this.#path} again: ${Object.keys(this.#settings.people).length} users`)
     } catch (error) {
       reportIfBug(error)
-      this.#log.error(`${(error as Error).message} Until it is fixed, the previous users stay in effect.`)
+      const { message } = error as Error
+      if (message !== this.#problem)
+        this.#log.error(`${message}. Until it is fixed, the previous users stay in effect.`)
+      this.#problem = message
     }
     return this.#settings
   }
 }
 
-async function readUsers(disk: Disk, path: string, log: Log): Promise<UsersSettings> {
+/** Rejects with a ConfigError if the file is missing or invalid. */
+export async function readUsers(disk: Disk, path: string, log: Log): Promise<UsersSettings> {
   const settings = await readSettings(disk, path, schema, page)
   for (const text of settings.proxy?.addresses ?? [])
     if (parseNetwork(text) === null)

@@ -4,9 +4,13 @@
  * `may` applies this to the reply of every route, so a new route is filtered without knowing it. That works because
  * replies name topics and groups in the same fields everywhere. An item of a list that is about a closed name is left
  * out. Any other object keeps its shape, and gets `hiddenName` instead. Counts and sums still include what is hidden.
+ * Alerts have free text, so they follow the stricter rules of `visible-alerts.ts`.
  */
-import { isRestricted } from '../../api/users.ts'
+import type { BrokersRecord } from '@vivarium/monitor'
+import type { Live, Update } from '../../api/live.ts'
+import { isRestricted, mayAdministerAll } from '../../api/users.ts'
 import { mayUse, type User } from './user.ts'
+import { isAlert, isAlertOpen, silencesOf, withOpenText } from './visible-alerts.ts'
 
 const hiddenName = '(hidden)'
 
@@ -34,11 +38,47 @@ export function visibleTo<T>(user: User, reply: T): T {
 
 /** Whether an object, such as a row or the labels of a metric, is about open names only. */
 export function isVisible(user: User, item: object): boolean {
+  if (isAlert(item)) return isAlertOpen(user, item)
   const { labels, resourceType, resourceName, patternType } = item as Fields
   if (isFields(labels) && !isVisible(user, labels)) return false
   if (resourceType === 'TOPIC' || resourceType === 'GROUP')
     return isOpenResource(user, resourceType, String(resourceName), patternType === 'PREFIXED')
   return Object.entries(item).every(([field, value]) => isOpenValue(user, field, value))
+}
+
+/**
+ * Removes the changes from samples that a restricted user may not know of. Their texts can name anything, so only the
+ * changes of open topics and of the ACLs of open topics and groups stay.
+ */
+export function withVisibleChanges(user: User, samples: readonly BrokersRecord[]): readonly BrokersRecord[] {
+  if (!isRestricted(user)) return samples
+  return samples.map(({ changes = [], ...sample }) => ({
+    ...sample,
+    changes: changes.filter(({ kind, name, acl }) =>
+      acl === undefined
+        ? (kind === 'topic' || kind === 'deletion') && topic(user, name)
+        : ['TOPIC', 'GROUP'].includes(acl.resourceType) && isVisible(user, acl),
+    ),
+  }))
+}
+
+/** Filters a message of the live stream. `current` returns the whole state, of which a message has only parts. */
+export function visibleUpdate(user: User, update: Update, current: () => Live): Update {
+  const open = { ...update }
+  // The reason can quote any part of the users file.
+  if (!mayAdministerAll(user)) open.usersFileProblem = undefined
+  if (!isRestricted(user)) return open
+  if (update.brokers != null) {
+    // These fields describe topics and their clients in their own terms, and no page needs them.
+    const { changes, clientFailures, trafficDrops, deadLetters, ...brokers } = update.brokers
+    open.brokers = { ...brokers, brokers: brokers.brokers.map(({ mirror, ...broker }) => broker) }
+  }
+  // A new alert can make an existing silence visible.
+  if (update.alerts !== undefined || update.silences !== undefined) {
+    const { alerts, history, silences } = current()
+    open.silences = silencesOf(user, visibleTo(user, [...alerts, ...history]), silences)
+  }
+  return visibleTo(user, open)
 }
 
 function filtered(user: User, value: unknown, field: string): unknown {
@@ -49,8 +89,9 @@ function filtered(user: User, value: unknown, field: string): unknown {
   if (!isFields(value)) return isOpenValue(user, field, value) ? value : hiddenName
   // Only this list of `names` has topics instead of partitions.
   const fieldOf = (name: string) => (field === 'silentTopics' && name === 'names' ? 'topics' : name)
+  const fields = isAlert(value) ? withOpenText(user, value) : value
   return Object.fromEntries(
-    Object.entries(value).map(([name, part]) => [name, filtered(user, part, fieldOf(name))]),
+    Object.entries(fields).map(([name, part]) => [name, filtered(user, part, fieldOf(name))]),
   )
 }
 

@@ -1,4 +1,5 @@
 import type { Context, MiddlewareHandler } from 'hono'
+import { resultOfRequest } from '../http.ts'
 import { safeMethods } from './guard.ts'
 
 /**
@@ -13,7 +14,8 @@ export function noteChanges(
     await next()
     const { method, url } = c.req
     if (safeMethods.includes(method)) return
-    const result = c.res.ok ? 'done' : `refused with status ${c.res.status}`
+    const failure = resultOfRequest(c) === 'unknown' ? 'outcome unknown,' : 'refused'
+    const result = c.res.ok ? 'done' : `${failure} with status ${c.res.status}`
     // The path stays encoded, so that it cannot contain line breaks.
     note(`${senderOf(c)} asked for ${method} ${new URL(url).pathname}: ${result}`)
   }

@@ -10,6 +10,7 @@ import { errorCode, type Operation, type ZooKeeper, ZooKeeperError } from '@viva
 import { parentOf } from '@vivarium/zookeeper-protocol'
 import { nextSequenceNumber } from '@vivarium/zookeeper-protocol/internal'
 import type { ImportResult, ZnodeAcl, ZnodeCopy } from '../../api/znodes.ts'
+import { protectAuditZnodes } from '../users/audit-protection.ts'
 import { aclOf, entryOf } from './znode-acls.ts'
 
 const openAcl: ZnodeAcl[] = [{ scheme: 'world', id: 'anyone', permissions: 'cdrwa' }]
@@ -53,6 +54,7 @@ export async function writeCopies(
     else existing.push(copy)
   }
   const replaced = replaces ? existing : []
+  protectAuditZnodes([...missing, ...replaced].map(({ path }) => path))
   await checkCreations(client, missing)
   for (const copy of replaced) await checkReplacement(client, copy)
   if (!isPreview) {

@@ -2,7 +2,8 @@
  * Shows the earlier versions of a znode, and restores them, from the transaction logs of one server.
  *
  * Those files bypass ZooKeeper's ACLs. So the dashboard applies them itself: it shows and restores only
- * versions that its ZooKeeper user could have read.
+ * versions that its ZooKeeper user could have read. A znode that was protected later may have held its secret from the
+ * start, so each version must also pass the znode's last ACL.
  */
 import type {
   Change,
@@ -19,6 +20,7 @@ import type { RestoreResult, ZnodeDifference, ZnodePast, ZnodeRestore } from '..
 import type { DashboardConfig } from '../config.ts'
 import { RequestError } from '../http.ts'
 import { contentOf } from '../records/content.ts'
+import { protectAuditZnodes } from '../users/audit-protection.ts'
 import { aclOf } from './znode-acls.ts'
 import { nullOn } from './znode-copies.ts'
 
@@ -84,12 +86,13 @@ export class ZnodeHistory {
         .filter(({ after }) => after === undefined)
         .sort((a, b) => a.timeMs - b.timeMs)
       const listed = (all: Change[]) => all.slice(-maxListed).reverse()
+      const since = (change: Change) => own.slice(own.lastIndexOf(change))
       if (Math.max(own.length, deleted.length) > maxListed)
         notices.push(`Only the newest ${maxListed} are listed`)
       return {
         fromMs,
         changes: listed(own).map(change => ({
-          ...differenceOf(change, mayRead),
+          ...differenceOf(change, byLastAclToo(mayRead, since(change))),
           ts: change.timeMs,
           zxid: change.zxid,
           session: change.session!,
@@ -117,7 +120,11 @@ export class ZnodeHistory {
         read: query => read({ ...query, untilZxid: BigInt(beforeZxid) - 1n }),
         warn,
       })
-      const hidden = plan.changes.find(({ after }) => !mayRead(after))
+      protectAuditZnodes(plan.changes.map(change => change.path))
+      const later = await changesSince(read, beforeZxid, plan.changes)
+      const hidden = plan.changes.find(
+        ({ path, after }) => !byLastAclToo(mayRead, later.get(path) ?? [])(after),
+      )
       if (hidden !== undefined)
         throw new RequestError(
           403,
@@ -161,6 +168,35 @@ export class ZnodeHistory {
         ({ perms, id }) => (perms & permission.READ) !== 0 && own.has(`${id.scheme}:${id.id}`),
       ) ?? true
   }
+}
+
+/** Returns the changes of some znodes from a transaction on, by path. */
+async function changesSince(
+  read: Reading['read'],
+  zxid: string,
+  znodes: readonly Difference[],
+): Promise<Map<string, Change[]>> {
+  const paths = new Set(znodes.map(({ path }) => path))
+  const { changes } = await read({
+    isWanted: path => paths.has(path),
+    untilMs: Number.POSITIVE_INFINITY,
+    listsChanges: true,
+    // The replay for the plan has reported the same problems.
+    warn: () => {},
+  })
+  const later = changes.filter(change => BigInt(change.zxid) >= BigInt(zxid))
+  return Map.groupBy(later, ({ path }) => path)
+}
+
+/**
+ * Extends `mayRead` for a version that the `later` changes of its path have followed. The ACL with which its znode was
+ * deleted counts even if an open znode has taken the path since.
+ */
+function byLastAclToo(mayRead: MayRead, later: readonly Change[]): MayRead {
+  const deletion = later.find(({ after }) => after === undefined)
+  const last = later.at(-1)
+  const staysOpen = mayRead(deletion?.before) && mayRead(last?.after ?? last?.before)
+  return znode => znode === undefined || (staysOpen && mayRead(znode))
 }
 
 function differenceOf({ path, before, after }: Difference, mayRead: MayRead): ZnodeDifference {

@@ -6,6 +6,7 @@ import { errorCode, type ZooKeeper } from '@vivarium/zookeeper-client'
 import type { ImportResult, ZnodeAcl, ZnodeChild, ZnodeCopy, ZnodeStat, ZnodeView } from '../../api/znodes.ts'
 import { RequestError } from '../http.ts'
 import { contentOf } from '../records/content.ts'
+import { protectAuditZnodes } from '../users/audit-protection.ts'
 import { aclOf, entryOf } from './znode-acls.ts'
 import { copyOf, nullOn, writeCopies } from './znode-copies.ts'
 
@@ -65,14 +66,17 @@ export class Znodes {
   }
 
   async create(path: string, data: string): Promise<void> {
+    protectAuditZnodes([path])
     await (await this.#connected()).create(path, data)
   }
 
   async write(path: string, data: string, version: number, created?: string): Promise<void> {
+    protectAuditZnodes([path])
     await (await this.#connectedTo(path, created)).setData(path, data, version)
   }
 
   async setAcl(path: string, acl: readonly ZnodeAcl[], aclVersion: number, created?: string): Promise<void> {
+    protectAuditZnodes([path])
     await (await this.#connectedTo(path, created)).setAcl(path, acl.map(entryOf), aclVersion)
   }
 
@@ -106,6 +110,7 @@ export class Znodes {
     const client = await this.#connected()
     const [paths, unreadable]: [string[], string[]] = [[], []]
     for await (const found of this.#walk(path, unreadable)) paths.push(found)
+    protectAuditZnodes(paths)
     const refusal = (problem: string) =>
       new RequestError(
         403,
@@ -129,6 +134,7 @@ export class Znodes {
       throw new RequestError(
         409,
         `The deletion is incomplete, after at least ${deleted} of ${paths.length} znodes: ${failures[0]!.reason.message}`,
+        { cause: failures[0]!.reason },
       )
     }
     return paths.length

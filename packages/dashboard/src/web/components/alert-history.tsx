@@ -3,7 +3,7 @@ import { maxAlertChangesInRange, maxRecentAlertChanges } from '../../api/limits.
 import type { Brief } from '../../api/live.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { date, span, time } from '../format.ts'
-import { live, nowMs } from '../live.ts'
+import { live, nowMs, seesLogs } from '../live.ts'
 import { href } from '../location.ts'
 import { between, range } from '../range.ts'
 import { Empty, Problem } from './page.tsx'
@@ -74,12 +74,17 @@ export function AlertHistory() {
         <tbody>
           {alerts.map(alert => {
             const end = ended.get(episodeOf(alert))
+            const moment = <time dateTime={new Date(alert.ts).toISOString()}>{time(alert.ts)}</time>
             return (
               <tr key={alert.id}>
                 <td>
-                  <a href={logOf(alert)} title="The log of that moment">
-                    <time dateTime={new Date(alert.ts).toISOString()}>{time(alert.ts)}</time>
-                  </a>
+                  {seesLogs.value ? (
+                    <a href={logOf(alert)} title="The log of that moment">
+                      {moment}
+                    </a>
+                  ) : (
+                    moment
+                  )}
                 </td>
                 <th scope="row">{alert.rule}</th>
                 <td class="summary">

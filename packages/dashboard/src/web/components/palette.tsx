@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 import { api, ask, useSearch } from '../client.ts'
-import { live } from '../live.ts'
+import { live, seesLogs } from '../live.ts'
 import { go, href } from '../location.ts'
 import { closeDialog, Frame } from './dialog.tsx'
 
@@ -36,7 +36,11 @@ export function Palette({ pages }: { pages: readonly { name: string; href: strin
   const destinations: Destination[] = [
     ...pages.map(page => ({ ...page, kind: 'page' })),
     ...brokers.map(name => ({ name, kind: 'broker', href: href(['brokers', name]) })),
-    ...servers.map(({ name }) => ({ name, kind: 'log', href: href(['logs'], { server: name }) })),
+    ...(seesLogs.value ? servers : []).map(({ name }) => ({
+      name,
+      kind: 'log',
+      href: href(['logs'], { server: name }),
+    })),
     ...(topics.value?.rows ?? []).map(({ name }) => ({ name, kind: 'topic', href: href(['topics', name]) })),
     ...(groups.value?.rows ?? []).map(({ id }) => ({ name: id, kind: 'group', href: href(['groups', id]) })),
   ]

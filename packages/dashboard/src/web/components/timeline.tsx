@@ -1,7 +1,7 @@
 import type { ClusterEvent } from '../../api/history.ts'
 import type { Incident, LogEvent, TimelineEvent } from '../../api/incidents.ts'
 import { count, counted, dateTime, time } from '../format.ts'
-import { nowMs } from '../live.ts'
+import { nowMs, seesLogs } from '../live.ts'
 import { href } from '../location.ts'
 import { between } from '../range.ts'
 import { LogText } from './log-text.tsx'
@@ -29,11 +29,13 @@ export function Timeline({ id, timeline, omitted, range }: Incident & { id: stri
           {omitted === 0 ? null : <p class="soft">{count(omitted)} less relevant entries are left out.</p>}
         </details>
       )}
-      <p>
-        <a href={href(['logs'], { order: 'time', ...between(range.from, range.to) })}>
-          All logs of this time
-        </a>
-      </p>
+      {seesLogs.value ? (
+        <p>
+          <a href={href(['logs'], { order: 'time', ...between(range.from, range.to) })}>
+            All logs of this time
+          </a>
+        </p>
+      ) : null}
     </>
   )
 }

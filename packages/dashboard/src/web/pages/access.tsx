@@ -9,7 +9,7 @@ import { ParamSelect } from '../components/inputs.tsx'
 import { Marked } from '../components/mark.tsx'
 import { Empty, PageHead, RequestState, Tabs } from '../components/page.tsx'
 import { bytes, counted } from '../format.ts'
-import { may, me } from '../live.ts'
+import { hasAudit, may, me } from '../live.ts'
 import { param, setParams } from '../location.ts'
 import { AddUser, AllowProgram, DeleteUser, SetQuota, TakeAway } from './access-dialogs.tsx'
 import { AuditLog } from './audit-log.tsx'
@@ -21,8 +21,7 @@ export function Access({ view }: { view: string }) {
     { text: 'Users', href: '/access', isOpen: !isAudit },
     { text: 'Audit log', href: '/access/audit', isOpen: isAudit },
   ]
-  // Without logins, there is nobody whom the audit log could name.
-  const hasAudit = me.value.name !== null && mayAdministerAll(me.value)
+  const seesAudit = hasAudit.value && mayAdministerAll(me.value)
   return isAudit ? (
     <>
       <PageHead title="Access" about="What people did on this page" />
@@ -30,7 +29,7 @@ export function Access({ view }: { view: string }) {
       <AuditLog />
     </>
   ) : (
-    <Permissions tabs={hasAudit ? <Tabs tabs={tabs} /> : null} />
+    <Permissions tabs={seesAudit ? <Tabs tabs={tabs} /> : null} />
   )
 }
 

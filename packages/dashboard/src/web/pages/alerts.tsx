@@ -34,6 +34,7 @@ import {
   me,
   nowMs,
   processNames,
+  seesLogs,
   silenceOf,
   unlistedLike,
 } from '../live.ts'
@@ -65,9 +66,13 @@ export function Alerts() {
   )
   const { kind } = freshness.value
   const calm = kind === 'live' ? 'No alerts' : 'Alerts are unknown'
+  const scope = isRestricted(me.value) ? 'You see only the alerts about your topics and groups' : undefined
   return (
     <>
-      <PageHead title={entries.length === 0 ? calm : `${counted(entries.length, 'alert')} firing`}>
+      <PageHead
+        title={entries.length === 0 ? calm : `${counted(entries.length, 'alert')} firing`}
+        about={scope}
+      >
         {!maySilence() || isRestricted(me.value) ? null : (
           <DialogButton text="Maintenance …" dialog={<PlanMaintenance />} />
         )}
@@ -246,7 +251,7 @@ export function Place({ alert }: { alert: Alert }) {
   return (
     <>
       {' · '}
-      <a href={logOf(alert)}>Log of that moment</a>
+      {seesLogs.value ? <a href={logOf(alert)}>Log of that moment</a> : null}
       {group === undefined ? null : (
         <>
           {' · '}

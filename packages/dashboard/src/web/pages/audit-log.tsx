@@ -6,7 +6,7 @@ import { Empty, Problem, RequestState } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
 import { Table } from '../components/table.tsx'
 import { count, dateTime } from '../format.ts'
-import { me, nowMs } from '../live.ts'
+import { hasAudit, live, nowMs } from '../live.ts'
 import { param } from '../location.ts'
 
 const everyMs = 5_000
@@ -23,11 +23,11 @@ export function AuditLog() {
     search === '' ? everyMs : searchEveryMs,
   )
   const unstored = entries?.filter(({ isUnstored }) => isUnstored).length ?? 0
-  if (me.value.name === null)
+  if (live.value !== null && !hasAudit.value)
     return (
       <Empty>
-        The audit log needs users. Add the first with <code>vivarium users add NAME --role admin</code>, and
-        restart the dashboard.
+        The audit log needs the token or users. Add the first user with{' '}
+        <code>vivarium users add NAME --role admin</code>, and restart the dashboard.
       </Empty>
     )
   return (
@@ -68,5 +68,6 @@ export function AuditLog() {
 
 function resultOf({ result, reason }: AuditEntry) {
   if (result === 'done') return <span class="soft">done</span>
-  return <Marked state={result === 'refused' ? 'bad' : 'warn'}>{`${result}: ${reason ?? ''}`}</Marked>
+  const outcome = result === 'unknown' ? 'outcome unknown' : result
+  return <Marked state={result === 'refused' ? 'bad' : 'warn'}>{`${outcome}: ${reason ?? ''}`}</Marked>
 }

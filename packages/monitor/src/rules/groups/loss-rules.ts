@@ -93,6 +93,7 @@ export const lossRules: readonly Rule[] = [
         .map(({ topic, source }) => ({
           labels: { topic },
           summary: `Topic ${topic} has new dead letters, from ${source}`,
+          facts: { topics: [source] },
         })),
   }),
   rule({

@@ -75,10 +75,8 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
     ...(watched.servers.length > 0 && { znodeHistory: { dataDir: at(watched.servers[0]!.name) } }),
     tokenFile: dashboardToken(options),
     asksForToken: asksForToken(options),
-    ...(options.asksForNames && {
-      peopleFile: peopleFile(options),
-      auditFile: at('logs', 'dashboard-audit.jsonl'),
-    }),
+    auditFile: at('logs', 'dashboard-audit.jsonl'),
+    ...(options.asksForNames && { peopleFile: peopleFile(options) }),
     ...(protection !== null && { tls: protection.protection.server, superUsers }),
   }
   return planSingle('dashboard', { host, port }, { file: 'dashboard.json', text: json(settings) }, at)

@@ -5,7 +5,7 @@ import { PageHead, RequestState, Tabs } from '../../components/page.tsx'
 import { RowLink, Table } from '../../components/table.tsx'
 import { bytes, count, counted, partitionName } from '../../format.ts'
 import { answerOf } from '../../health.ts'
-import { live } from '../../live.ts'
+import { live, seesLogs } from '../../live.ts'
 import { href } from '../../location.ts'
 import { BrokerConfigs } from './broker-configs.tsx'
 import { BrokerCharts } from './cluster-charts.tsx'
@@ -47,7 +47,7 @@ export function Broker({ name, view }: { name: string; view: string }) {
           { text: 'Data', href: href(['brokers', name]), isOpen: view === '' },
           { text: 'Metrics', href: href(['brokers', name, 'metrics']), isOpen: view === 'metrics' },
           { text: 'Configs', href: href(['brokers', name, 'settings']), isOpen: view === 'settings' },
-          { text: 'Log', href: href(['logs'], { server: name }), isOpen: false },
+          ...(seesLogs.value ? [{ text: 'Log', href: href(['logs'], { server: name }), isOpen: false }] : []),
         ]}
       />
       <RequestState value={broker} error={error} />

@@ -9,7 +9,7 @@ import { Empty, PageHead, Tabs } from '../../components/page.tsx'
 import { Table } from '../../components/table.tsx'
 import { count, dateTime, ms, span } from '../../format.ts'
 import { isRunning, isServing, type State, splitIn, stallIn } from '../../health.ts'
-import { isStale, live, me, nowMs, samples } from '../../live.ts'
+import { isStale, live, me, nowMs, samples, seesLogs } from '../../live.ts'
 import { href } from '../../location.ts'
 import { useCharts } from '../../past-charts.ts'
 import { range } from '../../range.ts'
@@ -135,6 +135,7 @@ function Ensemble() {
 const states: Record<string, State> = { down: 'bad', looking: 'warn', 'read-only': 'warn' }
 
 function logLinkOf({ name }: ServerView) {
+  if (!seesLogs.value) return name
   return (
     <a href={href(['logs'], { server: name })} data-row title="Its log">
       {name}
