@@ -38,3 +38,27 @@ test('doctor fails while records cannot be repaired', async () => {
   await cluster.produce('alerts', alerts('resolved'))
   assert.doesNotMatch((await doctor()).stdout, /damaged/)
 })
+
+test('doctor fails while the dashboard or the monitor rejects a changed file', async () => {
+  await using cluster = await startCluster()
+  const alert = (rule: string, part: string) => ({
+    key: rule + part,
+    value: JSON.stringify({
+      rule,
+      state: 'firing',
+      labels: { part },
+      annotations: { summary: `about ${part}` },
+    }),
+  })
+  await cluster.createTopic('alerts', { partitions: 1 })
+  await cluster.produce('alerts', [
+    alert('UsersFileRejected', 'users'),
+    alert('MonitorDegraded', 'settings'),
+    alert('MonitorDegraded', 'canary'),
+  ])
+  const { stdout } = await runCommand('doctor', [cluster.bootstrapServers.join()])
+  assert.deepEqual(stdout.match(/^. .*: about .*/gm), [
+    '✘ dashboard: about users',
+    '✘ monitor: about settings',
+  ])
+})

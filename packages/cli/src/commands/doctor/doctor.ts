@@ -3,6 +3,7 @@ import { readdir, stat } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { styleText } from 'node:util'
 import type { ClientAccess } from '@vivarium/zookeeper-client'
+import { defaultDataDirectory } from '../../installation.ts'
 import type { CommandIo } from '../../io.ts'
 import { clusterOptions, connect, securityIn, zooKeeperOptions } from '../../kafka-tools/client-properties.ts'
 import { TlsNeededError } from '../../kafka-tools/cluster.ts'
@@ -10,7 +11,7 @@ import { failureText, isFailure } from '../../kafka-tools/server-error.ts'
 import { readClusterFile } from '../../local-cluster/cluster-file.ts'
 import { withAddresses } from '../../server-names.ts'
 import { UsageError } from '../../tool/options.ts'
-import { chosenProfile, type Profile } from '../../tool/profiles.ts'
+import { chosenName, chosenProfile, localCluster, type Profile } from '../../tool/profiles.ts'
 import { type Given, tool } from '../../tool/tool.ts'
 import { zooKeeperAccess } from '../../zookeeper-access.ts'
 import { askBrokers, askEnsemble, askRegistrations, zookeeperOf } from './ask-cluster.ts'
@@ -81,14 +82,23 @@ function textOf({ severity, subject, text, fix }: Finding, { isTty }: CommandIo)
 async function examinePath(word: string): Promise<Finding[]> {
   const path = resolve(word)
   if (!existsSync(path)) return [problem(path, 'does not exist', 'correct the path')]
-  if ((await stat(path)).isFile()) return examineConfiguration(path)
+  const { examineJsonFile, examineJsonFilesIn } = await import('./json-files.ts')
+  if ((await stat(path)).isFile())
+    return path.endsWith('.json') ? examineJsonFile(path) : examineConfiguration(path)
+  if (existsSync(join(path, 'watch.json'))) return examineJsonFilesIn(path)
   // The data directory of `vivarium up` has the configuration of each process.
   const configurations = join(path, 'config')
   if (!existsSync(configurations)) return examineDirectory(path)
   const files = (await readdir(configurations)).filter(name => /\.(cfg|properties)$/.test(name))
   const isRunning = readClusterFile(path) !== null
   const examine = (name: string) => examineConfiguration(join(configurations, name), { isRunning })
-  return (await Promise.all(files.map(examine))).flat()
+  return (await Promise.all([...files.map(examine), examineJsonFilesIn(path)])).flat()
+}
+
+/** The monitor and the dashboard of `vivarium up` go on with their previous settings if they reject a changed file. */
+async function examineLocalFiles(): Promise<Finding[]> {
+  const { examineJsonFilesIn } = await import('./json-files.ts')
+  return (await examineJsonFilesIn(defaultDataDirectory)).filter(({ severity }) => severity !== 'ok')
 }
 
 async function examineCluster(options: Given<typeof spec>, io: CommandIo): Promise<Finding[]> {
@@ -112,6 +122,8 @@ async function examineCluster(options: Given<typeof spec>, io: CommandIo): Promi
     )
   }
   if (servers === null) return examineEnsembleAlone(connectText!, access)
+  if (!hasAddress && chosenName(options.value('cluster')) === localCluster)
+    findings.push(...(await examineLocalFiles()))
   try {
     await using cluster = await connect(servers, login, io, 5_000)
     const facts = await askBrokers(cluster)

@@ -1,16 +1,18 @@
+import { rejectedUsersAlert } from '@vivarium/dashboard/internal/users'
 import { type Cluster, KafkaError, readTopics } from '@vivarium/kafka-client'
 import { type AlertRecord, alerts } from '@vivarium/kafka-client/monitoring'
 import { tryParseJson } from '@vivarium/platform/internal/base'
 import { type Finding, problem, some, warning } from './finding.ts'
 
 const damageRule = 'RecordsDamaged'
-const rules = ['JobsDropped', 'NewDeadLetters', damageRule]
+const jobRules = ['JobsDropped', 'NewDeadLetters']
+const rules = [...jobRules, damageRule, rejectedUsersAlert, 'MonitorDegraded']
 /** A firing alert is among the newest records, and a topic of the same name in a cluster without a monitor may be huge. */
 const maxRecords = 10_000
 
 /**
- * Repeats the monitor's alerts about failed jobs and damaged records. One look at the cluster cannot tell new
- * failures from old ones, and the brokers' metadata does not show damage.
+ * Repeats the monitor's alerts about failed jobs, damaged records and rejected files. One look at the cluster cannot
+ * tell new failures from old ones, the brokers' metadata does not show damage, and the files may be on other machines.
  */
 export async function examineFiringAlerts(cluster: Cluster): Promise<Finding[]> {
   const newest = new Map<string, Partial<AlertRecord> | undefined>()
@@ -31,9 +33,28 @@ export async function examineFiringAlerts(cluster: Cluster): Promise<Finding[]> 
   }
   const firing = [...newest.values()].flatMap(alert => (alert?.state === 'firing' ? [alert] : []))
   const jobs = firing.flatMap(({ rule, annotations }) =>
-    rule !== damageRule && annotations ? warning('jobs', annotations.summary, annotations.advice) : [],
+    jobRules.includes(rule!) && annotations ? warning('jobs', annotations.summary, annotations.advice) : [],
   )
-  return [...examineDamage(firing.filter(({ rule }) => rule === damageRule)), ...jobs]
+  return [
+    ...examineDamage(firing.filter(({ rule }) => rule === damageRule)),
+    ...jobs,
+    ...firing.flatMap(examineRejection),
+  ]
+}
+
+function examineRejection({ rule, labels, annotations }: Partial<AlertRecord>): Finding[] {
+  if (annotations === undefined) return []
+  if (rule === rejectedUsersAlert)
+    return [
+      problem(
+        'dashboard',
+        annotations.summary,
+        'correct the file; `vivarium doctor <users file>` says what is wrong',
+      ),
+    ]
+  if (rule !== 'MonitorDegraded' || labels?.part !== 'settings') return []
+  const [text, fix = 'correct alerts.json'] = annotations.summary.split('. Fix: ')
+  return [problem('monitor', text!, fix)]
 }
 
 function examineDamage(firing: readonly Partial<AlertRecord>[]): Finding[] {

@@ -14,6 +14,7 @@ import type { Output } from '../../tool/output.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
 import { writeIfNew } from '../../write-whole.ts'
 import { readBaseConfigs } from './base-configs.ts'
+import { checkFiles } from './check-files.ts'
 import { claimDirectory } from './claim.ts'
 import { roomCheck } from './disk-room.ts'
 import { awaitFormerRun } from './former-run.ts'
@@ -81,6 +82,7 @@ export const run = tool(upSpec, async (given, io, out) => {
   )
   const plan = planCluster({ ...options, monitorPort }, base)
   const late = lateServers(plan, options.dataDirectory)
+  await checkFiles(plan.processes, plan.files)
   writeFiles(plan)
   forgetLeftOutBrokers(options.dataDirectory, size)
   if (options.protection !== null) hideFromOthers(plan, options)

@@ -8,6 +8,7 @@ import { nodeDisk } from '@vivarium/platform/node'
 import { z } from 'zod'
 import { ToolError } from '../../tool/tool.ts'
 import { writeIfNew, writeWhole } from '../../write-whole.ts'
+import { checkFiles } from '../up/check-files.ts'
 import { withoutComma } from '../up/plan/brokers.ts'
 import type { PlannedProcess } from '../up/plan/planned.ts'
 import { overriding } from '../up/plan/settings-text.ts'
@@ -31,8 +32,8 @@ export interface Watchers {
   /** The data directory. Only one `vivarium watch` process may use it at a time. */
   directory: string
   processes: PlannedProcess[]
-  /** Writes the files that the processes need besides the settings. */
-  prepare(): void
+  /** Writes the files that the processes need besides the settings, unless a process would reject its configuration. */
+  prepare(): Promise<void>
 }
 
 export async function watchersIn(file: string): Promise<Watchers> {
@@ -64,20 +65,23 @@ export async function watchersIn(file: string): Promise<Watchers> {
     store?.directory === undefined
       ? null
       : { address: store.bootstrapServers[0]!, directory: store.directory, login: store.client?.sasl }
+  const processes = [
+    ...(embedded ? [plan('broker', 'store', storeFile)] : []),
+    plan('monitor', 'monitor'),
+    plan('dashboard', 'dashboard'),
+  ]
+  const files = new Map(embedded === null ? [] : [[storeFile, storeProperties(embedded)]])
   return {
     cluster,
     directory,
-    processes: [
-      ...(embedded ? [plan('broker', 'store', storeFile)] : []),
-      plan('monitor', 'monitor'),
-      plan('dashboard', 'dashboard'),
-    ],
-    prepare: () => {
+    processes,
+    prepare: async () => {
+      await checkFiles(processes, files)
       const { alertsFile } = forMonitor
       mkdirSync(directory, { recursive: true, mode: 0o700 })
       if (alertsFile !== undefined && !existsSync(alertsFile))
         writeWhole(alertsFile, `${JSON.stringify(firstAlerts, null, 2)}\n`, { mode: 0o600 })
-      if (embedded !== null) writeIfNew(storeFile, storeProperties(embedded), { mode: 0o600 })
+      for (const [path, text] of files) writeIfNew(path, text, { mode: 0o600 })
     },
   }
 }
