@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { derivedMinIsr } from '@vivarium/kafka-protocol/internal'
 import { type AlterAnswer, alterPartitions } from '../src/controller/alter-partition.ts'
 import { brokersChanged } from '../src/controller/broker-changes.ts'
+import { leaderAndIsrAnswered } from '../src/controller/control-answers.ts'
 import { ControllerContext } from '../src/controller/controller-context.ts'
 import {
   type ControlRequest,
@@ -24,6 +25,8 @@ export class World {
   readonly znodes = new Map<string, Znode>()
   sent: ControlRequest[] = []
   readonly notes: string[] = []
+  /** The decisions that the controller has scheduled for later, oldest first. */
+  readonly scheduled: (() => Deciding<void>)[] = []
   #zxid = 1n
   /** Called before each write, so that a test can change the znode first. */
   beforeWrite: ((write: SingleWrite) => void) | null = null
@@ -136,6 +139,9 @@ export class World {
           const results = write.writes.map(one => this.#write(one))
           return results.find(({ code }) => code !== znodeCode.OK) ?? results[0]
         })
+      case 'schedule':
+        this.scheduled.push(effect.decide)
+        return undefined
       case 'pause':
         return undefined
       case 'send':
@@ -193,6 +199,35 @@ export function kill(world: World, context: ControllerContext, ...ids: number[])
   for (const id of ids) world.znodes.delete(paths.broker(id))
   world.run(brokersChanged(context))
   return world.drain()
+}
+
+/** A broker responds to a role for orders-0. By default, the role is the current one, and its log has one record. */
+export function respond(
+  world: World,
+  context: ControllerContext,
+  broker: number,
+  { code = 0, leaderEpoch = world.state('orders', 0)!.leaderEpoch, endOffset = 1, hasCrashed = false } = {},
+): void {
+  const { topicId } = context.topics.get('orders')!
+  const roles = { topicStates: [{ topicId, partitionStates: [{ partitionIndex: 0, leaderEpoch }] }] }
+  const partitionErrors = [{ topicName: '', partitionIndex: 0, errorCode: code }]
+  const epochs = [{ epoch: 0, startOffset: 0 }]
+  const logEnd = { partitionIndex: 0, startOffset: 0, endOffset, lastEpoch: 0, epochs, hasCrashed }
+  const topics = [{ topicId, partitionErrors, logEnds: code === 0 ? [logEnd] : [] }]
+  const response = { errorCode: 0, partitionErrors: [], topics }
+  world.run(leaderAndIsrAnswered(context, context.brokers.get(broker)!, roles as never, response))
+}
+
+/** Registers a broker that has not crashed, and lets it respond to its role for orders-0. */
+export function start(
+  world: World,
+  context: ControllerContext,
+  id: number,
+  options: Parameters<World['broker']>[1] = {},
+): void {
+  world.broker(id, options)
+  world.run(brokersChanged(context))
+  respond(world, context, id)
 }
 
 /** The leader of orders-0 asks for another ISR. `change` replaces fields of its request. */

@@ -5,7 +5,7 @@ import type { ControllerContext } from '../src/controller/controller-context.ts'
 import { takeOver } from '../src/controller/failover.ts'
 import { suspicionPath, writeSuspicion } from '../src/metadata/suspicion-znode.ts'
 import { paths } from '../src/metadata/zookeeper-layout.ts'
-import { ask, cluster, kill, type World } from './controller-world.ts'
+import { ask, cluster, kill, respond, start, type World } from './controller-world.ts'
 
 function storeFence(world: World, id: number): void {
   const brokerEpoch = Number(world.znodes.get(paths.broker(id))!.czxid)
@@ -39,9 +39,11 @@ test('no replica replaces a fenced last member of the ISR before its session has
     const { world, context } = cluster(options)
     world.run(ask(context, [1]))
     fence(world, context, 1)
+    for (const id of [2, 3]) respond(world, context, id)
     assert.equal(stateOf(world), 'leader=-1 isr=1')
     const next = world.context({ ...options, epoch: 2 })
     world.run(takeOver(next))
+    for (const id of [2, 3]) respond(world, next, id)
     assert.equal(stateOf(world), 'leader=-1 isr=1')
     kill(world, next, 1)
     assert.equal(stateOf(world), 'leader=2 isr=2')
@@ -53,9 +55,9 @@ test('no unclean election discards the records of a fenced replica that is compl
   world.run(ask(context, [1, 2]))
   fence(world, context, 2)
   kill(world, context, 1)
+  respond(world, context, 3)
   assert.equal(stateOf(world), 'leader=-1 isr=1')
-  world.broker(2)
-  world.run(brokersChanged(context))
+  start(world, context, 2)
   assert.equal(stateOf(world), 'leader=2 isr=2')
 })
 
@@ -65,6 +67,7 @@ test('a last member of the ISR that registers again before the controller sees i
   storeFence(world, 1)
   world.broker(1)
   world.run(brokersChanged(context))
+  for (const id of [2, 3, 1]) respond(world, context, id)
   assert.equal(stateOf(world), 'leader=1 isr=1')
 })
 

@@ -45,19 +45,11 @@ export const peerHeartbeat = api(
   { throttleTimeMs: int32(), errorCode: int16() },
 )
 
-/**
- * Asks a broker whether its replicas are fit to lead: undamaged, and on a disk with ample space. `epochs` has the
- * leader epoch in which each replica's record at `offset` was written, or −1.
- */
+/** Asks a broker whether its replicas are fit to lead: undamaged, and on a disk with ample space. */
 export const checkReplicas = api(
   { key: 20_011, name: 'CheckReplicas', versions: [0, 0], flexibleFrom: 0 },
-  { partitions: array({ topic: string(), partition: int32(), offset: int64({ tag: 0, taggedSince: 0 }) }) },
-  {
-    throttleTimeMs: int32(),
-    errorCode: int16(),
-    areFit: array(bool()),
-    epochs: array(int32(), { tag: 0, taggedSince: 0 }),
-  },
+  { partitions: array({ topic: string(), partition: int32() }) },
+  { throttleTimeMs: int32(), errorCode: int16(), areFit: array(bool()) },
 )
 
 /**

@@ -17,8 +17,8 @@ export const controller: Breaches = {
   ],
   'broker/src/controller/replica-survey.ts': [
     {
-      right: 'leaderEpoch >= this.#firstEpoch',
-      wrong: 'true',
+      right: 'leaderEpoch < this.#firstEpoch',
+      wrong: 'false',
       test: 'broker/test/controller/replica-survey.unit.test.ts',
       title: 'from before the last leader',
     },
@@ -28,11 +28,83 @@ export const controller: Breaches = {
       test: 'broker/test/controller/replica-survey.unit.test.ts',
       title: 'must report again',
     },
+  ],
+  'broker/src/controller/leader-choice.ts': [
     {
-      right: "? 'empty log' : 'records'",
-      wrong: "? 'empty log' : 'empty log'",
+      right: 'expected.some(isInSync) && ',
+      wrong: 'false && ',
+      test: 'broker/test/controller/leader-choice.unit.test.ts',
+      title: 'waits for an in-sync one',
+    },
+    {
+      right: 'pastGrace.length >= quorum',
+      wrong: 'pastGrace.length >= 1',
+      test: 'broker/test/controller/leader-choice.unit.test.ts',
+      title: 'waits for all replicas',
+    },
+    {
+      right: ' && witnesses.some(({ isPastGrace }) => isPastGrace)',
+      wrong: '',
+      test: 'broker/test/controller/leader-choice.unit.test.ts',
+      title: 'that has just answered',
+    },
+    {
+      right: 'epoch >= 0 && epoch === other.lastEpoch',
+      wrong: 'true',
+      test: 'broker/test/controller/leader-choice.unit.test.ts',
+      title: 'a later epoch does not beat',
+    },
+    {
+      right: 'own.startOffset < deleteBefore ?',
+      wrong: 'false ?',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'has first deleted',
+    },
+    {
+      right: '  if (one === null) return true\n',
+      wrong: '  if (one === null) return false\n',
+      test: 'broker/test/controller/leader-choice.unit.test.ts',
+      title: 'only if no replica has more',
+    },
+  ],
+  'broker/src/controller/replica-reports.ts': [
+    {
+      right: '[...lacking, ...deposed]',
+      wrong: 'deposed',
       test: 'broker/test/controller/replica-survey.unit.test.ts',
-      title: 'without a report',
+      title: 'is not eligible afterwards',
+    },
+  ],
+  'broker/src/controller/failover.ts': [
+    {
+      right: 'if (leader === -1) partition.survey',
+      wrong: 'if (false) partition.survey',
+      test: 'broker/test/controller/replica-survey.unit.test.ts',
+      title: 'a new controller asks again',
+    },
+  ],
+  'broker/src/controller/reassignment.ts': [
+    {
+      right: 'if (dropped.length > 0) partition.survey',
+      wrong: 'if (false) partition.survey',
+      test: 'broker/test/controller/replica-survey.unit.test.ts',
+      title: 'when it is added again',
+    },
+  ],
+  'broker/src/controller/leader-election.ts': [
+    {
+      right: ', target.length),',
+      wrong: ', replicas.length),',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'to the only surviving broker',
+    },
+  ],
+  'broker/src/extensions/rebalance/obstacles.ts': [
+    {
+      right: ' && !view.awaitsQuorum(topic, partition)',
+      wrong: '',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'a drain replaces the brokers',
     },
   ],
   'broker/src/controller/control-queues.ts': [

@@ -125,7 +125,7 @@ export const failover: Breaches = {
   ],
   'broker/src/controller/leader-election.ts': [
     {
-      right: 'isr.some(broker => context.fenced.has(broker))',
+      right: 'context.fenced.has(id)',
       wrong: 'false',
       test: 'broker/test/fenced-brokers.unit.test.ts',
       title: 'no replica replaces a fenced last member',

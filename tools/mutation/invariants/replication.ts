@@ -9,56 +9,38 @@ export const replication: Breaches = {
       title: 'that has missed them too',
     },
   ],
-  'broker/src/replication/appends.ts': [
+  'broker/src/replication/crashed-logs.ts': [
     {
-      right: 'partition.isAloneSinceCrash && partition.isUnconfirmed',
-      wrong: 'false',
+      right: 'mark !== null || !directory.wasClean',
+      wrong: '!directory.wasClean',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'with acks=1 waits for a second',
-    },
-  ],
-  'broker/src/replication/longer-followers.ts': [
-    {
-      right: ' || this.#awaitsSilentFollower(partition)',
-      wrong: '',
-      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'waits for a live follower that is slow',
+      title: 'does not hide the crash',
     },
     {
-      right: '    return nowMs - sinceMs < maxWaitMs\n',
-      wrong: '    return true\n',
-      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'a live follower that never fetches',
-    },
-    {
-      right: 'return follower.hasWholeLog !== false',
-      wrong: 'return false',
+      right: 'mark !== null || !directory.wasClean',
+      wrong: 'mark !== null',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
       title: 'a snapshot that is seconds old',
     },
     {
-      right: 'epochs[at] === lastEpoch',
-      wrong: 'true',
+      right: 'isNeeded === this.#marked.has(directory)',
+      wrong: '!isNeeded',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'has diverged is truncated',
+      title: 'does not hide the crash',
+    },
+  ],
+  'broker/src/replication/replica-manager.ts': [
+    {
+      right: 'found !== null && this.#crashed',
+      wrong: 'present !== null && found !== null && this.#crashed',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'from just before an undelete',
     },
     {
-      right: 'hasDeletedAll || (',
-      wrong: '(',
+      right: 'partition?.hasCrashed ?? true }',
+      wrong: 'partition === null }',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'a snapshot of an empty log',
-    },
-    {
-      right: 'return isYoung && ',
-      wrong: 'return false && ',
-      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'the longest log takes over',
-    },
-    {
-      right: 'if (!partition.isUnconfirmed || ',
-      wrong: 'if (',
-      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'keeps what it has accepted since',
+      title: 'deleted while it waited',
     },
   ],
   'broker/src/controller/eligible-leaders.ts': [
@@ -165,22 +147,16 @@ export const replication: Breaches = {
   ],
   'broker/src/replication/partition.ts': [
     {
-      right: 'state.isr.length > 1 && state.isr.includes(this.#options.brokerId)',
-      wrong: 'state.leader !== -1 && state.leader !== this.#options.brokerId',
-      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'whose session was still open',
-    },
-    {
-      right: 'this.isAloneSinceCrash = false',
-      wrong: '{}',
-      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'accepts acks=1 alone, once',
-    },
-    {
-      right: '!this.#hasFollowedInSync && ',
+      right: '      this.hasCrashed = false\n',
       wrong: '',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
-      title: 'has taken over in a failover keeps',
+      title: 'does not hide the crash',
+    },
+    {
+      right: '>= leaderHighWatermark) this.hasCrashed = false',
+      wrong: '>= leaderHighWatermark) {}',
+      test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',
+      title: 'does not hide the crash',
     },
     {
       right: '!this.isLeader || hasMissedEpoch',

@@ -1,6 +1,7 @@
 import type { Broker } from '../broker.ts'
 import { missingLogFix } from '../replication/missing-logs.ts'
 import { outdatedLogFix } from '../replication/outdated-logs.ts'
+import type { Partition } from '../replication/partition.ts'
 import { faultDescriptions } from './faults.ts'
 
 /** The broker's lifecycle phase. */
@@ -109,6 +110,18 @@ function outdatedLogs({ id, metadata, replicas }: Broker): string[] {
   ]
 }
 
+function crashedLogs({ metadata, replicas }: Broker): string[] {
+  const absentOf = ({ state }: Partition) => state.replicas.filter(id => !metadata.isAlive(id))
+  const waiting = [...replicas.partitions()].filter(
+    partition => partition.hasCrashed && partition.state.leader === -1 && absentOf(partition).length > 0,
+  )
+  if (waiting.length === 0) return []
+  const absent = [...new Set(waiting.flatMap(absentOf))].sort((a, b) => a - b)
+  return [
+    `Partitions that are offline after a crash, because replicas that are down may have more records: ${waiting.length}, for example ${waiting[0]!.log.name}. Fix: start broker ${absent.join(' or ')}. To go on without them, run kafka-leader-election.sh --election-type unclean.`,
+  ]
+}
+
 /** Describes the problems that an operator should look at. The broker keeps running. */
 export function problemsOf(broker: Broker): string[] {
   const { zookeeper, replicas, tiered, hanging, sharing, reachability } = broker
@@ -116,6 +129,7 @@ export function problemsOf(broker: Broker): string[] {
     ...catchingUp(broker),
     ...missingLogs(broker),
     ...outdatedLogs(broker),
+    ...crashedLogs(broker),
     ...pausedCopies(broker),
     ...reachability.reasons(),
   ]

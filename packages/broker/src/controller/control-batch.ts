@@ -149,6 +149,7 @@ export class ControlBatch {
         removingReplicas: shared(partition.removing),
         isNew,
         leaderRecoveryState: leadership!.leaderRecoveryState,
+        logStartOffset: partition.survey?.logStartOffset ?? 0,
       }
     })
     const liveLeaders = [...leaders].flatMap(id => {

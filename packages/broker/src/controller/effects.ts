@@ -29,6 +29,8 @@ export type Effect =
   | { kind: 'send'; requests: readonly ControlRequest[] }
   /** Lets the broker serve its clients and peers. No other event of the controller runs meanwhile. No result. */
   | { kind: 'pause' }
+  /** Queues another decision after a delay, unless this controller has resigned by then. No result. */
+  | { kind: 'schedule'; name: string; delayMs: number; decide: () => Deciding<void> }
 
 export interface Znode {
   data: Buffer | null

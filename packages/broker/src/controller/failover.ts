@@ -21,6 +21,7 @@ import {
   removeFromIsr,
   replicasOf,
 } from './replica-states.ts'
+import { ReplicaSurvey } from './replica-survey.ts'
 import { loadTopics } from './topic-changes.ts'
 import { deletionsRequested, markForDeletion, retryDeletions } from './topic-deletion.ts'
 
@@ -121,7 +122,9 @@ function* loadStates(
     if (znode === null) continue
     const problem = adopt(context, partition, znode)
     if (problem !== null) context.note(`Partition ${partition} is ignored: ${problem}`)
-    const { isr = [], eligibleLeaders = [] } = partition.leadership ?? {}
+    const { leader, leaderEpoch = 0, isr = [], eligibleLeaders = [] } = partition.leadership ?? {}
+    // The previous controller may have been waiting for the replicas, and its survey is lost.
+    if (leader === -1) partition.survey = new ReplicaSurvey(leaderEpoch)
     for (const id of [...isr, ...eligibleLeaders]) {
       const broker = context.brokers.get(id)
       const replica = { partition, broker: id }

@@ -13,6 +13,7 @@ import {
 } from './effects.ts'
 import { eligibleAfter, minIsrOf } from './eligible-leaders.ts'
 import { type Election, elect, type Strategy } from './leader-election.ts'
+import { ReplicaSurvey } from './replica-survey.ts'
 
 /** The result of a partition's election. */
 export type ElectionOutcome =
@@ -113,28 +114,21 @@ function* electLeaders(
   outcomes: Map<ControlledPartition, ElectionOutcome>,
 ): Deciding<void> {
   let left = [...partitions]
-  const unclean = strategy.kind === 'offline' ? yield* uncleanTopics(context, left) : new Set<string>()
-  const asked: Strategy =
-    strategy.kind === 'offline'
-      ? {
-          kind: 'offline',
-          isUncleanAllowed: partition => strategy.isUncleanAllowed(partition) || unclean.has(partition.topic),
-        }
-      : strategy
+  const asked = strategy.kind === 'offline' ? yield* withTopicSettings(context, left, strategy) : strategy
   for (let round = 0; left.length > 0 && round < maxRounds; round++) {
     if (needsRefresh(context, left, round)) left = yield* refresh(context, left, outcomes)
     const chosen: { partition: ControlledPartition; next: Leadership; election: Election }[] = []
     for (const partition of left) {
       const election = elect(context, partition, partition.leadership!, asked)
-      if (election === null) {
+      if (election === null || election.deleteBefore !== undefined) {
+        if (strategy.kind === 'offline') askReplicas(batch, partition, election)
         outcomes.set(partition, { kind: 'no-candidate' })
         continue
       }
       if (election.isUnclean) {
         context.uncleanElections++
-        const lack = partition.survey === null ? 'is alive' : 'has its whole log'
         context.note(
-          `No broker in ISR ${partition.leadership!.isr.join(',')} of ${partition} ${lack}: electing ${election.leader} from its replicas; records may be lost`,
+          `No broker in ISR ${partition.leadership!.isr.join(',')} of ${partition} is alive and has its whole log: electing ${election.leader} from its replicas; records may be lost`,
         )
       }
       const next = {
@@ -149,12 +143,11 @@ function* electLeaders(
     }
     const results = yield* storeLeaderships(context, chosen)
     left = []
-    for (const [index, { partition, next, election }] of chosen.entries()) {
+    for (const [index, { partition, election }] of chosen.entries()) {
       const code = results[index]!
       if (code === znodeCode.OK) {
         partition.status = 'online'
         partition.survey = null
-        if (election.isUnclean) partition.uncleanEpoch = next.leaderEpoch
         outcomes.set(partition, { kind: 'elected' })
         batch.addLeaderAndIsr(election.recipients, partition, false)
         if (election.overridesRefusal) batch.addLeaderAndIsr([election.leader], partition, true)
@@ -170,6 +163,19 @@ function* electLeaders(
       kind: 'failed',
       reason: `its state was changed concurrently ${maxRounds} times during the election`,
     })
+  }
+}
+
+/** Sends the roles whose answers a postponed election still needs. */
+function askReplicas(batch: ControlBatch, partition: ControlledPartition, election: Election | null): void {
+  const { leader, leaderEpoch } = partition.leadership!
+  if (election?.deleteBefore !== undefined) {
+    partition.survey!.logStartOffset = election.deleteBefore
+    batch.addLeaderAndIsr([election.leader], partition, false)
+  } else if (partition.survey === null && leader === -1) {
+    // An undelete creates a partition without a leader, and its in-sync replicas may be down by now.
+    partition.survey = new ReplicaSurvey(leaderEpoch)
+    batch.addLeaderAndIsr(partition.replicas, partition, false)
   }
 }
 
@@ -264,7 +270,7 @@ function* withEligibleLeaders(
 ): Deciding<{ partition: ControlledPartition; next: Leadership }[]> {
   const isAffected = ({ partition: { leadership }, next }: (typeof changes)[number]) =>
     next.eligibleLeaders === leadership!.eligibleLeaders &&
-    (next.isr.length < leadership!.isr.length || next.eligibleLeaders.length > 0)
+    (leadership!.isr.some(id => !next.isr.includes(id)) || next.eligibleLeaders.length > 0)
   const minIsr = yield* minIsrOf(
     context,
     changes.filter(isAffected).map(({ partition }) => partition),
@@ -278,17 +284,27 @@ function* withEligibleLeaders(
   })
 }
 
-/** Topics of these partitions that have no usable replica in the ISR and allow a leader from outside it. */
+/** Adds the settings that an election by survey depends on. */
+function* withTopicSettings(
+  context: ControllerContext,
+  partitions: readonly ControlledPartition[],
+  { isUncleanAllowed }: Extract<Strategy, { kind: 'offline' }>,
+): Deciding<Strategy> {
+  const surveyed = partitions.filter(({ survey }) => survey?.hasAnswers)
+  const unclean = yield* uncleanTopics(context, surveyed)
+  return {
+    kind: 'offline',
+    isUncleanAllowed: partition => isUncleanAllowed(partition) || unclean.has(partition.topic),
+    minIsr: yield* minIsrOf(context, surveyed),
+  }
+}
+
+/** Topics of these partitions that allow a leader from outside the ISR. */
 function* uncleanTopics(
   context: ControllerContext,
   partitions: readonly ControlledPartition[],
 ): Deciding<Set<string>> {
-  const leaderless = partitions.filter(
-    partition =>
-      partition.survey !== null ||
-      !(partition.leadership?.isr.some(broker => context.isOnline(partition, broker)) ?? true),
-  )
-  const topics = [...new Set(leaderless.map(({ topic }) => topic))]
+  const topics = [...new Set(partitions.map(({ topic }) => topic))]
   const configs = yield* read(topics.map(topic => paths.config('topics', topic)))
   return new Set(
     topics.filter((topic, at) => {

@@ -9,6 +9,7 @@ import type {
 import { type Deciding, inSlices, select, znodeCode } from './effects.ts'
 import { afterLoss, afterMinIsrChange, minIsrOf } from './eligible-leaders.ts'
 import { needsRefresh, refresh, storeLeaderships } from './partition-states.ts'
+import { ReplicaSurvey } from './replica-survey.ts'
 
 export interface Replica {
   partition: ControlledPartition
@@ -95,7 +96,8 @@ function* takeOffline(
 
 /**
  * Removes replicas from their ISRs, and from leadership. The last member of an ISR is not removed, because it
- * is the only replica that is known to have all records. Returns the replicas that were ISR members.
+ * is the only replica that is known to have all records. Its departure begins a survey of the replicas instead.
+ * Returns the replicas that were ISR members.
  */
 export function* removeFromIsr(
   context: ControllerContext,
@@ -140,6 +142,9 @@ function* leaveIsr(
       return { partition, next }
     })
     const codes = yield* storeLeaderships(context, changes)
+    for (const [index, { partition, next }] of changes.entries())
+      if (codes[index] === znodeCode.OK && next.isr.includes(broker))
+        partition.survey ??= new ReplicaSurvey(next.leaderEpoch)
     changed.push(...members.filter((_, index) => codes[index] === znodeCode.OK))
     left = members.filter((_, index) => codes[index] === znodeCode.BADVERSION)
   }

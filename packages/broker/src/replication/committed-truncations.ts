@@ -3,8 +3,8 @@
  *
  * A follower truncates below its high watermark only if its leader has lost acknowledged records, and has given
  * their offsets to others. That follows an unclean election, or a snapshot that neither `generations.ts` nor
- * `longer-followers.ts` could notice in time. Two such logs cannot be merged, but the follower may have the last
- * copy of the records. So it keeps them in a file, as MongoDB does at a rollback.
+ * `controller/leader-choice.ts` could notice in time. Two such logs cannot be merged, but the follower may have the
+ * last copy of the records. So it keeps them in a file, as MongoDB does at a rollback.
  */
 import type { PartitionLog } from '@vivarium/log-storage'
 import { type Clock, type Log, Semaphore } from '@vivarium/platform'

@@ -3,8 +3,7 @@
  *
  * The broker registers as one that may lack records, so the controller removes it from every ISR that has another
  * member or an eligible replica. Where it is the last member, it refuses to lead until the controller has compared
- * the replicas (`controller/replica-survey.ts`). Apache's controllers and those of release 0.6 compare
- * nothing, so under them it leads at once.
+ * the replicas (`controller/leader-choice.ts`). Apache's controllers compare nothing, so under them it leads at once.
  *
  * Invariants, which make the doubt outlast restarts:
  * - A directory's generation is not raised while any of its logs is in doubt and assigned to this broker.
@@ -36,7 +35,7 @@ interface LogIdentity {
 interface OutdatedLogsHost {
   readonly id: number
   readonly zookeeper: ZooKeeperSession
-  readonly features: { comparesReplicas(controllerId: number): Promise<boolean> }
+  readonly features: { surveysReplicas(controllerId: number): Promise<boolean> }
   readonly metadata: Pick<MetadataCache, 'liveBrokers' | 'isAlive' | 'onUpdate'>
   readonly tasks: BackgroundTasks
   readonly clock: Clock
@@ -143,8 +142,8 @@ export class OutdatedLogs {
     const isInSync = state.isr.includes(id) && this.#directories.some(each => hasLogFor(role, each))
     // A replica outside the ISR gets back in only by catching up, or through an unclean election.
     const isAtStake = isInSync && state.replicas.length > 1 && !isNew
-    if (isAtStake && (await features.comparesReplicas(controllerId))) {
-      if (state.leader === id)
+    if (isAtStake && (await features.surveysReplicas(controllerId))) {
+      if (state.leader === id || state.leader === -1)
         this.#log.warn(
           `[Broker id=${id}] does not lead ${name}, because its log is from an older snapshot. The partition stays offline while another replica has more records or is down. ${outdatedLogFix}`,
         )

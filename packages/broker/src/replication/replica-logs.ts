@@ -76,9 +76,9 @@ export class ReplicaLogs {
    * Sets aside the log of a deleted topic, so that the topic can be undeleted. If that fails, the caller
    * deletes the log.
    */
-  async keepForUndelete(log: PartitionLog, { hadRole }: { hadRole: boolean }): Promise<void> {
+  async keepForUndelete(log: PartitionLog, { isUnconfirmed }: { isUnconfirmed: boolean }): Promise<void> {
     if (log.reserve?.isFull) return this.#log.warn(`${log.name} is not kept: its disk is full`)
-    await this.#logs.keep(log, { reason: 'deleted', isUnconfirmed: !hadRole }).then(
+    await this.#logs.keep(log, { reason: 'deleted', isUnconfirmed }).then(
       () =>
         this.#log.info(
           `[Broker id=${this.#brokerId}] Keeping the files of ${log.name} for vivarium undelete`,

@@ -22,12 +22,10 @@ export interface ReplicationHost {
   readonly configs: EntityConfigs
   readonly metadata: MetadataCache
   readonly features: {
-    readonly hasDiskRecovery: boolean
     readonly replacesSilentBrokers: boolean
     readonly derivesMinIsr: boolean
     isOutdated(broker: number, epoch: number): boolean
     surveysReplicas(controllerId: number): Promise<boolean>
-    comparesReplicas(controllerId: number): Promise<boolean>
   }
   readonly earlyRequests: EarlyRequests
   readonly metrics: BrokerMetrics

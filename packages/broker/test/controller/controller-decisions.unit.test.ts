@@ -18,7 +18,7 @@ import { topicsChanged } from '../../src/controller/topic-changes.ts'
 import { deletionsRequested, replicasRemoved } from '../../src/controller/topic-deletion.ts'
 import { suspicionPath } from '../../src/metadata/suspicion-znode.ts'
 import { paths } from '../../src/metadata/zookeeper-layout.ts'
-import { ask, cluster, kill, World } from '../controller-world.ts'
+import { ask, cluster, kill, respond, start, World } from '../controller-world.ts'
 
 test('a new partition is led by its first live replica, and all live replicas are in sync', () => {
   const { world } = cluster()
@@ -69,11 +69,9 @@ test('when the last in-sync replica dies, no other replica may lead until it ret
   kill(world, context, 1)
   const { leader, isr } = world.state('orders', 0)!
   assert.deepEqual({ leader, isr }, { leader: -1, isr: [1] })
-  world.broker(2)
-  world.run(brokersChanged(context))
+  start(world, context, 2)
   assert.equal(world.state('orders', 0)!.leader, -1, 'a replica that lacks records does not lead')
-  world.broker(1)
-  world.run(brokersChanged(context))
+  start(world, context, 1)
   assert.equal(world.state('orders', 0)!.leader, 1)
 })
 
@@ -81,8 +79,7 @@ test('an unclean election chooses any live replica, and marks the partition as r
   const { world, context } = cluster()
   kill(world, context, 2, 3)
   kill(world, context, 1)
-  world.broker(2)
-  world.run(brokersChanged(context))
+  start(world, context, 2)
   const codes = world.run(elect(context, [context.partition('orders', 0)!], 'unclean'))
   assert.deepEqual([...codes.values()], [errorCode.NONE])
   const { leader, isr, leaderRecoveryState } = world.state('orders', 0)!
@@ -93,8 +90,7 @@ test('under the protocol version of Kafka 2.8, an unclean election stores no rec
   const { world, context } = cluster({ protocol: '2.8', minIsr: 2 })
   kill(world, context, 2, 3)
   kill(world, context, 1)
-  world.broker(2)
-  world.run(brokersChanged(context))
+  start(world, context, 2)
   world.run(elect(context, [context.partition('orders', 0)!], 'unclean'))
   const { leader, leaderRecoveryState, eligibleLeaders } = world.state('orders', 0)!
   assert.deepEqual(
@@ -135,8 +131,7 @@ test('a topic with unclean.leader.election.enable elects any live replica withou
   )
   kill(world, context, 2, 3)
   kill(world, context, 1)
-  world.broker(3)
-  world.run(brokersChanged(context))
+  start(world, context, 3)
   assert.equal(world.state('orders', 0)!.leader, 3)
 })
 
@@ -326,18 +321,16 @@ test('of the last two in-sync replicas, the restarted one leaves the ISR first i
   kill(world, context, 1)
   assert.deepEqual(world.state('orders', 0)!.isr, [1])
   assert.equal(world.state('orders', 0)!.leader, -1)
-  world.broker(1)
-  world.run(brokersChanged(context))
+  start(world, context, 1)
   assert.equal(world.state('orders', 0)!.leader, 1)
 })
 
-test('a replica that was only killed leads as soon as it returns, even if other in-sync replicas stay down', () => {
+test('a replica that has lost nothing leads as soon as it answers, even if other in-sync replicas stay down', () => {
   for (const id of [1, 2, 3]) {
     const { world, context } = cluster()
     for (const other of [1, 2, 3]) if (other !== id) world.znodes.delete(paths.broker(other))
     // Before its session ended.
-    world.broker(id)
-    world.run(brokersChanged(context))
+    start(world, context, id)
     assert.equal(world.state('orders', 0)!.leader, id)
   }
   for (const id of [1, 2, 3]) {
@@ -345,7 +338,9 @@ test('a replica that was only killed leads as soon as it returns, even if other 
     for (const other of [1, 2, 3]) world.znodes.delete(paths.broker(other))
     // The only broker becomes the controller.
     world.broker(id)
-    world.run(takeOver(world.context({ epoch: 2 })))
+    const next = world.context({ epoch: 2 })
+    world.run(takeOver(next))
+    respond(world, next, id)
     assert.equal(world.state('orders', 0)!.leader, id)
   }
 })
@@ -413,26 +408,22 @@ test('the last in-sync replica does not lead if its machine went down while anot
   assert.deepEqual(world.state('orders', 0)!.eligibleLeaders, [2])
   kill(world, context, 1)
   assert.deepEqual([world.state('orders', 0)!.isr, world.state('orders', 0)!.leader], [[1], -1])
-  world.broker(1, { mayLackRecords: true })
-  world.run(brokersChanged(context))
+  start(world, context, 1, { mayLackRecords: true })
   assert.deepEqual([world.state('orders', 0)!.isr, world.state('orders', 0)!.leader], [[2], -1])
-  world.broker(2)
-  world.run(brokersChanged(context))
+  start(world, context, 2)
   const { leader, isr, eligibleLeaders } = world.state('orders', 0)!
   assert.deepEqual({ leader, isr, eligibleLeaders }, { leader: 2, isr: [2], eligibleLeaders: [] })
 })
 
-test('the last in-sync replica leads immediately if only its process was killed, and another complete replica leads if it stays down', () => {
+test('the last in-sync replica leads immediately if it has lost nothing, and another complete replica leads if it stays down', () => {
   const { world, context } = cluster({ minIsr: 2 })
   kill(world, context, 3, 2)
   kill(world, context, 1)
-  world.broker(1)
-  world.run(brokersChanged(context))
+  start(world, context, 1)
   assert.equal(world.state('orders', 0)!.leader, 1)
   kill(world, context, 1)
   const [other] = world.state('orders', 0)!.eligibleLeaders
-  world.broker(other!)
-  world.run(brokersChanged(context))
+  start(world, context, other!)
   assert.equal(world.state('orders', 0)!.leader, other)
 })
 

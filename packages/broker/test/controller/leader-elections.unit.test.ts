@@ -8,7 +8,7 @@ import { reassign } from '../../src/controller/reassignment.ts'
 import { topicsChanged } from '../../src/controller/topic-changes.ts'
 import { deletionsRequested, replicasRemoved } from '../../src/controller/topic-deletion.ts'
 import { paths } from '../../src/metadata/zookeeper-layout.ts'
-import { cluster, kill, World } from '../controller-world.ts'
+import { cluster, kill, start, World } from '../controller-world.ts'
 
 function stateOf(leader: number, isr: number[]): string {
   return JSON.stringify({ version: 1, leader, leader_epoch: 3, controller_epoch: 1, isr })
@@ -165,8 +165,7 @@ test('a replica that may have lost records leads if no other is known to be comp
   const { world, context } = cluster()
   kill(world, context, 3, 2)
   kill(world, context, 1)
-  world.broker(1, { mayLackRecords: true })
-  world.run(brokersChanged(context))
+  start(world, context, 1, { mayLackRecords: true })
   const { leader, isr } = world.state('orders', 0)!
   assert.deepEqual({ leader, isr }, { leader: 1, isr: [1] })
 })

@@ -1,67 +1,103 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { errorCode } from '@vivarium/kafka-protocol'
 import { brokersChanged } from '../../src/controller/broker-changes.ts'
-import { leaderAndIsrAnswered } from '../../src/controller/control-answers.ts'
-import { mayHaveMore, reportCode } from '../../src/controller/replica-survey.ts'
-import { ask, cluster } from '../controller-world.ts'
+import { takeOver } from '../../src/controller/failover.ts'
+import { reassign } from '../../src/controller/reassignment.ts'
+import { reportCode } from '../../src/controller/replica-survey.ts'
+import { ask, cluster, kill, respond } from '../controller-world.ts'
+
+const noLog = { code: reportCode['no log'] }
+const crashed = { hasCrashed: true }
+
+function withHelpers({ world, context }: ReturnType<typeof cluster>) {
+  return {
+    world,
+    context,
+    state: () => world.state('orders', 0)!,
+    answer: (broker: number, options?: Parameters<typeof respond>[3]) =>
+      respond(world, context, broker, options),
+  }
+}
 
 /** Broker 1 is the only in-sync replica of orders-0, and has just refused to lead it. */
 function afterRefusal() {
-  const { world, context } = cluster()
-  world.run(ask(context, [1]))
-  const state = () => world.state('orders', 0)!
-  const respond = (broker: number, code: number, leaderEpoch = state().leaderEpoch) => {
-    const { topicId } = context.topics.get('orders')!
-    const role = { partitionIndex: 0, leaderEpoch }
-    const roles = { topicStates: [{ topicId, partitionStates: [role] }] }
-    const partitionErrors = [{ topicName: '', partitionIndex: 0, errorCode: code }]
-    const answer = { errorCode: 0, partitionErrors: [], topics: [{ topicId, partitionErrors, logEnds: [] }] }
-    world.run(leaderAndIsrAnswered(context, context.brokers.get(broker)!, roles as never, answer))
-  }
-  respond(1, reportCode['no log'])
-  assert.equal(state().leader, -1)
-  respond(1, reportCode['no log'])
-  return { world, context, state, respond }
+  const site = withHelpers(cluster())
+  site.world.run(ask(site.context, [1]))
+  site.answer(1, noLog)
+  assert.equal(site.state().leader, -1)
+  site.answer(1, noLog)
+  return site
+}
+
+/** All brokers went down, and these have registered again. Broker 1 is in sync, and broker 2 is eligible. */
+function afterCrash(...ids: number[]) {
+  const site = withHelpers(cluster({ minIsr: 2 }))
+  for (const id of [3, 2, 1]) kill(site.world, site.context, id)
+  for (const id of ids) site.world.broker(id)
+  site.world.run(brokersChanged(site.context))
+  return site
 }
 
 test('the replica without a log leads once every other replica has reported that it has no records', () => {
-  const { state, respond } = afterRefusal()
-  respond(2, reportCode['empty log'])
+  const { state, answer } = afterRefusal()
+  answer(2, { endOffset: 0 })
   assert.equal(state().leader, -1)
-  respond(3, reportCode['no log'])
+  answer(3, noLog)
   assert.deepEqual([state().leader, state().leaderRecoveryState], [1, 0])
 })
 
 test('a report from before the last leader does not count', () => {
-  const { state, respond } = afterRefusal()
-  for (const broker of [2, 3]) respond(broker, reportCode['empty log'], state().leaderEpoch - 2)
+  const { state, answer } = afterRefusal()
+  for (const broker of [2, 3]) answer(broker, { endOffset: 0, leaderEpoch: state().leaderEpoch - 2 })
   assert.equal(state().leader, -1)
 })
 
 test('a broker that has restarted must report again', () => {
-  const { world, context, state, respond } = afterRefusal()
-  respond(2, reportCode['no log'])
+  const { world, context, state, answer } = afterRefusal()
+  answer(2, noLog)
   world.broker(2)
   world.run(brokersChanged(context))
-  respond(3, reportCode['no log'])
+  answer(3, noLog)
   assert.equal(state().leader, -1)
 })
 
-test('a replica that takes its role without a report counts as having records', () => {
-  const { state, respond } = afterRefusal()
-  respond(2, errorCode.NONE)
-  respond(3, reportCode['no log'])
+test('a quorum elects a leader when the grace period of its answers has ended', () => {
+  const { world, state, answer } = afterCrash(1, 3)
+  answer(1, crashed)
+  answer(3, { ...crashed, endOffset: 2 })
+  const [first, second] = world.scheduled
+  world.run(first!())
   assert.equal(state().leader, -1)
+  world.run(second!())
+  assert.deepEqual([state().leader, state().isr, state().eligibleLeaders], [3, [3], [1, 2]])
 })
 
-test('a log has more than another if its last record has a later epoch, or else a higher offset', () => {
-  const log = (lastEpoch: number, endOffset: number) =>
-    ({ finding: 'records', logEnd: { lastEpoch, endOffset } }) as const
-  assert.equal(mayHaveMore(log(3, 10), log(3, 9)), true)
-  assert.equal(mayHaveMore(log(3, 9), log(3, 9)), false)
-  assert.equal(mayHaveMore(log(2, 10), log(3, 9)), false, 'the later epoch has overruled those records')
-  assert.equal(mayHaveMore(log(3, 9), log(2, 10)), true)
-  assert.equal(mayHaveMore(log(-1, 10), log(3, 9)), true, 'deleted records have no epoch')
-  assert.equal(mayHaveMore({ finding: 'records', logEnd: null }, log(3, 9)), true, 'an earlier release')
+test('a new controller asks again, even if the brokers have registered before the last change', () => {
+  const site = afterCrash(1)
+  site.world.run(reassign(site.context, site.context.partition('orders', 0)!, [2, 1, 3]))
+  const next = site.world.context({ minIsr: 2, epoch: 2 })
+  site.world.run(takeOver(next))
+  assert.equal(site.state().leader, -1)
+  respond(site.world, next, 1)
+  assert.equal(site.state().leader, 1)
+})
+
+test('a replica that answers without a log is not eligible afterwards', () => {
+  const { state, answer } = afterCrash(1, 2)
+  answer(1, noLog)
+  answer(2)
+  assert.deepEqual([state().leader, state().eligibleLeaders], [2, []])
+})
+
+test('the answer of a replica that a reassignment has dropped does not count when it is added again', () => {
+  const { world, context, state, answer } = afterCrash(1, 4)
+  const moveTo = (target: number[] | null) =>
+    world.run(reassign(context, context.partition('orders', 0)!, target))
+  moveTo([1, 2, 4])
+  answer(1, crashed)
+  answer(4, { endOffset: 2 })
+  moveTo(null)
+  moveTo([1, 2, 4])
+  for (const decide of world.scheduled) world.run(decide())
+  assert.equal(state().leader, -1)
 })

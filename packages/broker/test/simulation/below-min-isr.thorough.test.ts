@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { deleteRecords, errorCode } from '@vivarium/kafka-protocol'
+import { surveyGraceMs } from '../../src/controller/replica-survey.ts'
 import { type Scene, scene } from './deletion/scene.ts'
 
 async function cluster({ configs = {}, settings = {} }): Promise<Scene> {
@@ -46,6 +47,7 @@ for (const [whose, { start, resource }] of Object.entries(minimums))
     await setMinimum('2')
     await site.kill(1)
     await site.boot(2, 3)
+    await site.world.pass(surveyGraceMs)
     assert.equal(site.state()!.leader, -1)
     await site.boot(1)
     await site.untilInSync([1, 2, 3])
@@ -66,7 +68,8 @@ test('a replica stays eligible when another setting changes', async () => {
   const site = await cluster(ofTopic)
   await site.run(site.admin.alterConfigs({ type: 'topic', name: 't' }, { 'retention.ms': '-1' }))
   await site.kill(1)
-  await site.boot(2)
+  await site.boot(2, 3)
+  await site.world.pass(surveyGraceMs)
   assert.deepEqual([site.state()!.leader, await site.read()], [2, ['a=1']])
 })
 

@@ -1,10 +1,12 @@
-// All brokers crash, and the first to return leads. Its log is shorter than another one, and it cannot know why.
+// All brokers crash, and the first to return has a shorter log than another one, but cannot know that.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { JobQueue } from '@vivarium/kafka-client'
 import { buildBatch, decodeRecords, errorCode, produce } from '@vivarium/kafka-protocol'
+import { rebalance } from '@vivarium/kafka-protocol/internal'
 import { installBrokerSettings } from '../../../test-support/src/simulation/cluster.ts'
 import { faultDescriptions } from '../../src/admin/faults.ts'
+import { surveyGraceMs } from '../../src/controller/replica-survey.ts'
 import { firstPartition, type Scene, scene } from './deletion/scene.ts'
 
 /** A cluster whose partition `t-0` has its first record. */
@@ -103,11 +105,11 @@ test('the longest log takes over, although a producer is waiting and a shorter o
   revertSecond()
   await site.boot(1)
   for (const id of [2, 3]) site.server(id).boot()
-  while ((await writeToLeader(site, 1, 'd', -1)) === errorCode.NOT_ENOUGH_REPLICAS) await site.world.pass(1)
-  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2', 'c=3'])
+  await site.write({ d: '4' })
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2', 'c=3', 'd=4'])
 })
 
-test('a follower that takes over has first deleted what the leader has deleted', async () => {
+test('a longer replica that takes over has first deleted what the in-sync one has deleted', async () => {
   const site = await cluster()
   await site.write({ b: '2' })
   const revert = snapshotOf(site, 1)
@@ -116,8 +118,137 @@ test('a follower that takes over has first deleted what the leader has deleted',
   revert()
   await site.boot(1)
   await site.run(site.logOn(1).deleteRecordsBefore(1))
+  await restart(site, 1)
   await site.boot(2, 3)
   assert.deepEqual(await recordsOnceInSync(site), ['b=2', 'c=3'])
+})
+
+/** Broker 1 is back alone, without the second record. */
+async function loneRevertedBroker(): Promise<Scene> {
+  const site = await cluster()
+  const revert = snapshotOf(site, 1)
+  await site.write({ b: '2' })
+  await crashAll(site)
+  revert()
+  await site.boot(1)
+  return site
+}
+
+async function restart(site: Scene, id: number): Promise<void> {
+  await site.run(site.server(id).shutDown())
+  await site.boot(id)
+}
+
+test('a broker that is alone after a crash serves no older state, and says whom it waits for', async () => {
+  const site = await loneRevertedBroker()
+  await site.world.pass(20_000)
+  assert.equal(site.state()!.leader, -1)
+  assert.match(site.server(1).broker!.problems().join(), /after a crash.*start broker 2 or 3.*unclean/)
+  await site.boot(2, 3)
+  assert.deepEqual(site.server(1).broker!.problems(), [])
+})
+
+test('a graceful restart does not hide the crash, until the replica has led or caught up', async () => {
+  const site = await loneRevertedBroker()
+  for (const _ of [1, 2]) await restart(site, 1)
+  assert.equal(site.state()!.leader, -1)
+  await site.boot(2, 3)
+  await site.untilInSync([1, 2, 3])
+  assert.deepEqual(await site.read(), ['a=1', 'b=2'])
+  const leader = site.state()!.leader
+  for (const id of [1, 2, 3].filter(id => id !== leader).concat(leader))
+    await site.run(site.server(id).shutDown())
+  await site.boot(leader)
+  assert.equal(site.state()!.leader, leader)
+  await site.boot(1)
+  await site.untilInSync([1, leader])
+  await site.run(site.server(leader).shutDown())
+  await restart(site, 1)
+  assert.equal(site.state()!.leader, 1)
+})
+
+const setConfig = (site: Scene, configs: Record<string, string>) =>
+  site.run(site.admin.alterConfigs({ type: 'topic', name: 't' }, configs))
+
+const waysOut: Record<string, (site: Scene) => Promise<unknown>> = {
+  'a requested unclean election': site =>
+    site.run(site.admin.electLeaders([firstPartition], { isUnclean: true })),
+  'enabling unclean elections': site => setConfig(site, { 'unclean.leader.election.enable': 'true' }),
+  'a lower minimum of the topic': site => setConfig(site, { 'min.insync.replicas': '1' }),
+  'a lower minimum of the brokers': site =>
+    site.run(site.admin.alterConfigs({ type: 'broker', name: '' }, { 'min.insync.replicas': '1' })),
+}
+
+for (const [way, take] of Object.entries(waysOut))
+  test(`${way} ends the wait after a crash`, async () => {
+    const site = await loneRevertedBroker()
+    await site.world.pass(3_000)
+    await take(site)
+    await site.world.pass(500)
+    assert.equal(site.state()!.leader, 1)
+  })
+
+test('a drain replaces the brokers that a partition waits for after a crash', async () => {
+  const site = await scene(5, { 'min.insync.replicas': 2 })
+  await site.create([1, 2, 3])
+  await site.write({ a: '1' })
+  for (const id of [3, 2, 1]) await site.kill(id)
+  await site.boot(1)
+  await site.world.pass(3_000)
+  assert.equal(site.state()!.leader, -1)
+  await site.run(
+    site.cluster.controller(rebalance, { action: 'start', brokers: [2, 3] }, ({ errorCode }) => [errorCode]),
+  )
+  await site.untilInSync([1, 4, 5])
+  assert.deepEqual(await site.read(), ['a=1'])
+})
+
+test('a reassignment to the only surviving broker ends the wait after a crash', async () => {
+  const site = await loneRevertedBroker()
+  await site.run(site.admin.alterPartitionReassignments([{ ...firstPartition, replicas: [1] }]))
+  await site.world.pass(3_000)
+  assert.deepEqual([site.state()!.leader, site.state()!.replicas], [1, [1]])
+})
+
+test('all brokers that return after a crash elect a leader without the grace period', async () => {
+  const site = await cluster()
+  await crashAll(site)
+  for (const broker of site.brokers) broker.boot()
+  await site.world.until('the brokers serve', 60_000, () => site.brokers.every(({ isServing }) => isServing))
+  await site.world.until('there is a leader', 200, () => (site.state()?.leader ?? -1) >= 0)
+})
+
+test('a single replica leads at once after a crash', async () => {
+  const site = await scene(2)
+  await site.create([1])
+  await crashAll(site)
+  site.server(1).boot()
+  await site.world.until('the broker serves', 60_000, () => site.server(1).isServing)
+  await site.world.until('it leads', 200, () => site.state()?.leader === 1)
+})
+
+test('a snapshot from just before an undelete erases no record', async () => {
+  const site = await cluster()
+  await site.delete()
+  const revert = snapshotOf(site, 1)
+  await site.undelete()
+  await site.untilInSync([1, 2, 3])
+  await site.write({ b: '2' })
+  await crashAll(site)
+  revert()
+  await site.boot(1)
+  await site.boot(2, 3)
+  assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2'])
+})
+
+test('an undelete does not rely on a log alone that was deleted while it waited after a crash', async () => {
+  const site = await loneRevertedBroker()
+  await site.run(site.zookeeper.create('/admin/delete_topics/t'))
+  await site.world.pass(1_000)
+  await site.boot(2, 3)
+  for (const id of [2, 3]) await site.run(site.server(id).shutDown())
+  const [kept] = await site.kept()
+  assert.deepEqual(kept!.partitions[0]!.isr, [])
 })
 
 /** Works for a while on the jobs of a queue, and returns their keys. */
@@ -130,7 +261,7 @@ async function jobsWithin(site: Scene, durationMs: number): Promise<string[]> {
   return keys
 }
 
-/** The brokers 1 to 3 have crashed, and `leader` is back alone, without the second of two jobs that are done. */
+/** The brokers 1 to 3 have crashed, and the in-sync one is back alone, without the second of two jobs that are done. */
 async function queueWithRevertedLeader() {
   // Broker 4 never crashes, and keeps the state of the group available.
   const site = await scene(4, {
@@ -149,7 +280,7 @@ async function queueWithRevertedLeader() {
   const last = site.state()!.isr[0]!
   reverts.get(last)!()
   await site.boot(last)
-  return { site, leader: last, followers: [...reverts.keys()].filter(id => id !== last) }
+  return { site, followers: [...reverts.keys()].filter(id => id !== last) }
 }
 
 test('a queue repeats no job whose record the leader lacks for a while', async () => {
@@ -160,35 +291,9 @@ test('a queue repeats no job whose record the leader lacks for a while', async (
   assert.deepEqual(await jobsWithin(site, 10_000), ['c'])
 })
 
-test('a queue repeats no job if the leader hands over while it reads the state of the group', async () => {
-  const { site, leader, followers } = await queueWithRevertedLeader()
-  const queue = new JobQueue(site.connect(), { groupId: 'q', topics: ['t'] })
-  const work = queue.eachJob(() => assert.fail('all jobs are done'))
-  await site.world.pass(10_000)
-  const store = site.server(leader).broker!.shareStore
-  const ask = store.ask.bind(store)
-  const handedOver = Promise.withResolvers<void>()
-  store.ask = async (...request) => {
-    const answer = await ask(...request)
-    await handedOver.promise
-    return answer
-  }
-  await site.world.pass(2_000)
-  await site.run(Promise.all([queue.close(), work]))
-  await site.boot(...followers)
-  handedOver.resolve()
-  await site.write({ c: '3' })
-  assert.deepEqual(await jobsWithin(site, 10_000), ['c'])
-})
-
 test('a record with acks=1 waits for a second replica, instead of erasing what the snapshot lacks', async () => {
-  const site = await cluster()
-  const revert = snapshotOf(site, 1)
-  await site.write({ b: '2' })
-  await crashAll(site)
-  revert()
-  await site.boot(1)
-  assert.equal(await writeToLeader(site, 1, 'x'), errorCode.NOT_ENOUGH_REPLICAS)
+  const site = await loneRevertedBroker()
+  assert.equal(await writeToLeader(site, 1, 'x'), errorCode.NOT_LEADER_OR_FOLLOWER)
   await site.boot(2, 3)
   assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2'])
 })
@@ -202,9 +307,9 @@ test('a record with acks=1 waits too if a dead broker was elected first, whose s
   for (const broker of site.brokers) broker.losePower()
   await site.world.pass(2_000)
   await site.boot(1)
-  await site.world.until('broker 1 leads', 5_000, () => site.state()!.leader === 1)
+  await site.world.pass(5_000)
   assert.match(site.server(1).log, /Follower t-0 with leader epoch \d+, ISR \[3\]$/m)
-  assert.equal(await writeToLeader(site, 1, 'x'), errorCode.NOT_ENOUGH_REPLICAS)
+  assert.equal(await writeToLeader(site, 1, 'x'), errorCode.NOT_LEADER_OR_FOLLOWER)
 })
 
 test('a leader that has crashed accepts acks=1 alone, once another replica has been in sync', async () => {
@@ -225,6 +330,7 @@ test('a snapshot erases no record if a replica that has missed them too returns 
   revert()
   await site.boot(1)
   await site.boot(3)
+  await site.world.pass(surveyGraceMs)
   assert.equal(site.state()!.leader, -1)
   await site.boot(2)
   await site.write({ c: '3' })
@@ -260,13 +366,12 @@ test('a longer log that has diverged is truncated', async () => {
   assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2'])
 })
 
-test('a longer follower that crashes in the handover holds up writes only briefly', async () => {
+test('a longer replica that crashes when it is elected holds up writes only briefly', async () => {
   const site = await clusterWithUnreplicatedRecords()
   await crashAll(site)
-  await site.boot(2, 3)
-  const leader = site.server(site.state()!.leader)
-  site.server(1).boot()
-  await site.world.until('the handover begins', 10_000, () => leader.log.includes('offers t-0 to broker 1'))
+  await site.boot(2)
+  for (const id of [1, 3]) site.server(id).boot()
+  await site.world.until('broker 1 is elected', 10_000, () => site.state()?.leader === 1)
   site.server(1).kill()
   const startMs = site.world.nowMs
   await site.write({ b: '2' })
@@ -391,7 +496,7 @@ test('a follower that must copy a compacted partition again reports no loss', as
   assert.deepEqual([savedKeys(site, 3), faultDescriptions(site.server(3).broker!)], [[], []])
 })
 
-test('the first write after a crash waits for a live follower that is slow to fetch', async () => {
+test('a longer replica leads after a crash, even if it cannot reach the in-sync one', async () => {
   const site = await cluster()
   await site.kill(3)
   const revert = snapshotOf(site, 1)
@@ -401,13 +506,13 @@ test('the first write after a crash waits for a live follower that is slow to fe
   await site.boot(1)
   site.world.partition([site.server(1).host], [site.server(2).host], false)
   await site.boot(2, 3)
-  assert.equal(await writeToLeader(site, 1, 'x', -1), errorCode.NOT_ENOUGH_REPLICAS)
+  assert.notEqual(await writeToLeader(site, 1, 'x', -1), errorCode.NONE)
   site.world.network.heal()
   await site.untilInSync([1, 2, 3])
   assert.deepEqual(await recordsOnceInSync(site), ['a=1', 'b=2'])
 })
 
-test('a live follower that never fetches holds up the first write after a crash only briefly', async () => {
+test('a live replica that never answers holds up the first write after a crash only briefly', async () => {
   const site = await cluster()
   await crashAll(site)
   await site.boot(1)

@@ -66,17 +66,18 @@ test('doctor says that all partitions have a leader only if none is offline', ()
   assert.deepEqual(praiseWith(null), [])
 })
 
-test('doctor advises starting the last in-sync replica, or mounting its volume if its broker is up', () => {
-  const fixWith = (isr: number[]) => {
-    const partitions = [{ name: 't-0', leader: null, replicas: [1, 2], isr, minIsr: 1 }]
+test('doctor names the brokers that an offline partition waits for, or advises mounting a volume', () => {
+  const fixWith = (isr: number[], replicas = [1, 2]) => {
+    const partitions = [{ name: 't-0', leader: null, replicas, isr, minIsr: 1 }]
     const brokers = [{ id: 1, address: 'a:9092', error: null, clusterId: 'c' }]
     return examineBrokers({ clusterId: 'c', controller: 1, brokers, partitions, moving: new Set() }).find(
       ({ subject }) => subject.includes('offline'),
     )!.fix!
   }
   assert.match(fixWith([2]), /^start broker 2, which had all records\. Only .* --election-type unclean/)
-  assert.match(fixWith([1]), /^broker 1 is up, .* mount its volume .* --election-type unclean/)
-  assert.match(fixWith([1]), /; start broker 2, which may have all records too\. Only /)
+  assert.match(fixWith([1]), /^start broker 2, .*; broker 1 is up, but waits for broker 2 if it has crashed/)
+  assert.match(fixWith([1]), /mount its volume .* go on without them: .* --election-type unclean/)
+  assert.match(fixWith([1], [1]), /^broker 1 is up, but lacks the log .* mount its volume/)
 })
 
 test('doctor blames permissions only for a refusal', () => {

@@ -13,6 +13,17 @@ const partitionState = {
   removingReplicas: array(int32(), { since: 3, ignorable: true }),
   isNew: bool({ since: 1, ignorable: true }),
   leaderRecoveryState: int8({ since: 6 }),
+  /** Vivarium's addition to a role without a leader: the replica must delete its records before this offset. */
+  logStartOffset: int64({ since: 5, tag: 20_000, taggedSince: 5 }),
+}
+
+const logEnd = {
+  partitionIndex: int32(),
+  endOffset: int64(),
+  lastEpoch: int32(),
+  startOffset: int64({ tag: 0, taggedSince: 5, default: -1 }),
+  epochs: array({ epoch: int32(), startOffset: int64() }, { tag: 1, taggedSince: 5 }),
+  hasCrashed: bool({ tag: 2, taggedSince: 5 }),
 }
 
 const partitionResult = {
@@ -56,10 +67,7 @@ export const leaderAndIsr = api(
         topicId: uuid({ since: 5 }),
         partitionErrors: array(partitionResult, { since: 5 }),
         /** Vivarium's addition: how far the logs of the partitions without a leader reach. */
-        logEnds: array(
-          { partitionIndex: int32(), endOffset: int64(), lastEpoch: int32() },
-          { since: 5, tag: 20_000, taggedSince: 5 },
-        ),
+        logEnds: array(logEnd, { since: 5, tag: 20_000, taggedSince: 5 }),
       },
       { since: 5 },
     ),

@@ -37,8 +37,8 @@ export interface KeptLog extends KnownState {
    */
   readonly isOnlyCopy?: boolean
   /**
-   * True if the broker had restarted since the replica last had a role. A power loss may then have taken records
-   * from the log, and no controller has removed the replica from the ISR for that.
+   * True if the replica had had no role since its broker restarted, or had neither led nor caught up since a crash. It
+   * may then have lost records, and no controller has removed it from the ISR for that.
    */
   readonly isUnconfirmed?: boolean
 }

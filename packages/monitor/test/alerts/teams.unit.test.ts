@@ -194,6 +194,15 @@ test('the page about brokers whose loss stops writes names the command that goes
   assert.doesNotMatch(adviceWith(0), /drain/)
 })
 
+test('the page about offline partitions names the brokers that they wait for, and the way out', () => {
+  const offline = { count: 3, names: [] }
+  const adviceWith = (isUp: boolean) =>
+    pagesOf([5, {}], [30, { brokers: { brokers: [broker(0), { ...broker(1), isUp }], offline } }]).first!
+      .advice
+  assert.match(adviceWith(false), /wait for broker-1\..*--election-type unclean/)
+  assert.match(adviceWith(true), /mount its volume/)
+})
+
 test('a stopped consumer group pages once, although three of its alerts fire', () => {
   const scene = (verdict: 'falling-behind' | 'empty', members: number) => ({
     groups: [{ lag: 50_000, verdict, members }],

@@ -50,10 +50,11 @@ export class BlockedCommits {
     const { metadata } = this.#broker
     const blocking = new Set<number>()
     for (const topic of brokersTopics.keys())
-      for (const { leader, replicas } of metadata.topic(topic)?.partitions.values() ?? []) {
+      for (const { replicas } of metadata.topic(topic)?.partitions.values() ?? []) {
         const absent = replicas.filter(id => !metadata.isAlive(id))
         const minIsr = minInSyncReplicas(this.#broker, topic, replicas.length)
-        if (leader >= 0 && replicas.length - absent.length < minIsr) for (const id of absent) blocking.add(id)
+        const running = replicas.length - absent.length
+        if (running > 0 && running < minIsr) for (const id of absent) blocking.add(id)
       }
     return [...blocking].sort((a, b) => a - b)
   }

@@ -2,6 +2,7 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import type { Controller } from '../../controller/controller.ts'
 import type { ControlledPartition, ControllerContext } from '../../controller/controller-context.ts'
+import { awaitsQuorum } from '../../controller/leader-election.ts'
 import { alterReassignment } from '../../controller/reassignment.ts'
 import type { Move } from './planner/index.ts'
 
@@ -42,6 +43,12 @@ export class ControllerView {
   isOnline(topic: string, index: number, broker: number): boolean {
     const partition = this.#context.partition(topic, index)
     return partition !== null && this.#context.isOnline(partition, broker)
+  }
+
+  /** Whether the partition has no leader only because too few of its replicas are back after a crash. */
+  awaitsQuorum(topic: string, index: number): boolean {
+    const partition = this.#context.partition(topic, index)
+    return partition !== null && awaitsQuorum(this.#context, partition)
   }
 
   partition(topic: string, index: number) {

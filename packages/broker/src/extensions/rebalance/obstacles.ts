@@ -15,7 +15,9 @@ export function obstacleTo(move: Move, view: ControllerView, measurement: Measur
   if (down !== undefined) return brokerIsDown(down)
   const state = view.partition(topic, partition)
   if (state === null) return null
-  if (state.leader < 0 || to.some(id => !view.isOnline(topic, partition, id)))
+  // The new set of replicas supplies the quorum that an election after a crash waits for.
+  const staysLeaderless = state.leader < 0 && !view.awaitsQuorum(topic, partition)
+  if (staysLeaderless || to.some(id => !view.isOnline(topic, partition, id)))
     return `${partitionName(move)} has no leader, or a replica on a failed disk. Fix: see vivarium doctor`
   const onlyReorders = from.length === to.length && addedBrokers(move).length === 0
   if (onlyReorders) return null

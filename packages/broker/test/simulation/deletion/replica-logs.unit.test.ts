@@ -21,6 +21,7 @@ async function scene(t: TestContext) {
     index: 0,
     state,
     isNew: false,
+    logStartOffset: 0,
     controllerId: 1,
   }
   const added = { ...assigned, state: { ...state, adding: [1], isr: [2] }, isNew: true }

@@ -1,4 +1,4 @@
-import { during, type SimulatedBroker } from '../../../../test-support/src/simulation/cluster.ts'
+import { during } from '../../../../test-support/src/simulation/cluster.ts'
 import { healDisks, healNetwork } from '../../../../test-support/src/simulation/faults.ts'
 import { partitionsWaitingForUncreatedLogs } from '../../../../test-support/src/simulation/uncreated-logs.ts'
 import { hasFailedDirectory, isWhole } from '../replicas.ts'
@@ -91,15 +91,8 @@ function isReplicated(stage: Stage): boolean {
   const { logStartOffset: start, logEndOffset: end } = led.log
   return (
     isWhole(stage.cluster) &&
-    !stage.cluster.brokers.some(isHandingOver) &&
     replicas.every(({ log }) => log.logStartOffset >= start && log.logEndOffset === end)
   )
-}
-
-/** Until a reverted leader has handed over, it serves older offsets, although all replicas count as in sync. */
-function isHandingOver({ broker }: SimulatedBroker): boolean {
-  const { replicas } = broker!
-  return [...replicas.partitions()].some(partition => replicas.longerFollowers.pausesWritesTo(partition))
 }
 
 function isConfigured(stage: Stage): boolean {

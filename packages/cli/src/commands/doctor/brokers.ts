@@ -100,23 +100,26 @@ function examineOffline(partitions: readonly PartitionFacts[], registered: Reado
   if (offline.length === 0) return []
   const inSync = [...new Set(offline.flatMap(({ isr }) => isr))]
   const down = inSync.filter(id => !registered.has(id))
-  const withoutLog = inSync.filter(id => registered.has(id))
+  const up = inSync.filter(id => registered.has(id))
   // One of these may be eligible to lead, which the metadata does not tell.
   const others = [...new Set(offline.flatMap(({ replicas }) => replicas))].filter(
     id => !registered.has(id) && !inSync.includes(id),
   )
   const steps: string[] = []
   if (down.length > 0) steps.push(`start broker ${down.join(' and ')}, which had all records`)
-  if (withoutLog.length > 0)
-    steps.push(
-      `broker ${withoutLog.join(' or ')} is up, but lacks the log that had all records: mount its volume or repair its disk, and restart it`,
-    )
   if (others.length > 0) steps.push(`start broker ${others.join(' and ')}, which may have all records too`)
+  if (up.length > 0) {
+    const waits =
+      others.length > 0 ? `waits for broker ${others.join(' or ')} if it has crashed. Otherwise it ` : ''
+    steps.push(
+      `broker ${up.join(' or ')} is up, but ${waits}lacks the log that had all records: mount its volume or repair its disk, and restart it`,
+    )
+  }
   return [
     problem(
       countedWithVerb(offline.length, 'partition', ['is offline', 'are offline']),
       `nobody can read or write ${some(offline.map(({ name }) => name))}`,
-      `${steps.join('; ')}. Only if it is lost for good: kafka-leader-election.sh --election-type unclean, which loses the newest records`,
+      `${steps.join('; ')}. Only if you must go on without them: kafka-leader-election.sh --election-type unclean, which can lose the newest records`,
     ),
   ]
 }

@@ -23,6 +23,10 @@ const restartSeconds = 60
 const brokerDownAdvice =
   "Check the broker's log, and start it again unless its supervisor does. If it still runs, its machine is frozen or cut off, or a disk hangs: see the kernel log. Partitions with other in-sync replicas keep working."
 
+const uncleanAdvice =
+  'To go on without waiting, which can lose records, hold an unclean leader election (kafka-leader-election.sh --election-type unclean).'
+const offlineAdvice = `If all replicas are up, the in-sync one lacks its log: mount its volume or repair its disk, and restart it. ${uncleanAdvice}`
+
 /** A rule about unhealthy partitions: one alert for all, which names some of them. */
 function partitionsIn(
   kind: 'offline' | 'underReplicated' | 'underMinIsr' | 'stalled',
@@ -43,10 +47,18 @@ function partitionsIn(
       )
       const change = kind === 'underMinIsr' ? raisedMinIsr(view, trouble.names) : undefined
       const finding = { ...findingAbout(trouble, summarize), isExcused, notes: notesAbout(change) }
+      if (kind === 'offline') return [namingAwaitedBrokers(finding, view)]
       if (kind === 'underMinIsr') return [namingAbsentBrokers(finding, view)]
       return [kind === 'underReplicated' ? namingThrottle(finding, view) : finding]
     },
   })
+}
+
+function namingAwaitedBrokers(finding: Finding, view: View): Finding {
+  const absent = brokersIn(view).filter(({ isUp }) => !isUp)
+  if (absent.length === 0) return finding
+  const advice = `No in-sync replica is usable. Start ${listed(absent.map(({ name }) => name))}: after a crash, even a replica that is up waits for the others, which may have more records. ${offlineAdvice}`
+  return { ...finding, notes: { ...finding.notes, advice } }
 }
 
 function namingAbsentBrokers(finding: Finding, view: View): Finding {
@@ -57,10 +69,13 @@ function namingAbsentBrokers(finding: Finding, view: View): Finding {
   return { ...finding, notes: { ...finding.notes, advice } }
 }
 
-/** UnderMinIsr is only listed in the notification of its cause, so that notification must name the way out. */
+/** OfflinePartitions and UnderMinIsr are only listed in the notification of their cause, so that must name the way out. */
 function adviceIfWritesFail(view: View): string | undefined {
-  if (!view.brokers?.underMinIsr.count || brokersIn(view).every(({ isUp }) => !isUp)) return undefined
   const absent = brokersIn(view).filter(({ isUp }) => !isUp)
+  if (absent.length === brokersIn(view).length) return undefined
+  if (view.brokers?.offline.count)
+    return `${brokerDownAdvice} Offline partitions wait for ${listed(absent.map(({ name }) => name))}. ${uncleanAdvice}`
+  if (!view.brokers?.underMinIsr.count) return undefined
   return `${brokerDownAdvice} If the missing brokers are gone for good, and writes keep failing, run ${commandToGoOnWithout(absent.map(({ id }) => id))}.`
 }
 
@@ -162,8 +177,7 @@ export const kafkaRules: readonly Rule[] = [
     causes: ['kafka'],
     impact: outage(75, (verb, { share }) => `Reads and writes ${verb('fail', 'failed')} on ${share}`),
     silencedBy: 'nothing',
-    advice:
-      'No in-sync replica is usable. Start the brokers that hold them. If such a broker is up, it lacks the log: mount its volume or repair its disk, and restart it. Hold an unclean leader election (kafka-leader-election.sh --election-type unclean) only if losing records is better than waiting.',
+    advice: `No in-sync replica is usable. Start the brokers that are down: after a crash, a replica waits for the others, which may have more records. ${offlineAdvice}`,
   }),
   partitionsIn('underMinIsr', {
     name: 'UnderMinIsr',
