@@ -77,4 +77,5 @@ export class MonitorClient {
     throw new Error(`it answered ${response.status}: ${answer?.error ?? answer?.reasons ?? 'no status'}`)
   }
 }
+export { ReadableOffsets } from './collect/kafka/readable-offsets.ts'
 export { ActivityReader } from './collect/zookeeper/read-activity.ts'

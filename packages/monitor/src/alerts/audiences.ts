@@ -10,11 +10,13 @@
  * - A forwarded alert is resolved when no alert of the incident fires for its receivers any more. If it outlasts the
  *   incident and gets its own, that incident resolves it.
  */
+
 import type { AlertRecord } from '../records.ts'
 import { type Moment, resolutionOf } from '../rules/lifecycle.ts'
 import type { Sampled } from '../rules/relations.ts'
 import { episodeOf } from './impact.ts'
 import { topicsOf } from './routing.ts'
+import { severest } from './severest.ts'
 
 /** Returns the ids of the receivers that an alert reaches. */
 export type AudienceOf = (alert: AlertRecord) => readonly string[]
@@ -36,7 +38,7 @@ const maxListed = 20
 
 /** Lists alerts for the annotation `consequences`. */
 export function listOf(alerts: readonly AlertRecord[]): string {
-  const lines = alerts.slice(0, maxListed).map(({ rule, annotations }) => `${rule}: ${annotations.summary}`)
+  const lines = severest(alerts, maxListed).map(({ rule, annotations }) => `${rule}: ${annotations.summary}`)
   if (alerts.length > maxListed) lines.push(`… and ${alerts.length - maxListed} more`)
   return lines.join('\n')
 }

@@ -1,5 +1,6 @@
 import type { AlertRecord } from '../records.ts'
 import { groupKeyOf, groupLabelsOf } from './alert-groups.ts'
+import { severest } from './severest.ts'
 
 /** The payload format that a receiver expects. */
 export type PayloadFormat = 'alertmanager' | 'alertmanager-api' | 'slack' | 'teams' | 'pagerduty' | 'email'
@@ -69,9 +70,9 @@ function linesOf(alerts: readonly AlertRecord[], stillFiring: readonly AlertReco
       ? alerts.map(({ annotations }) => annotations.summary)
       : [summary, ...consequences.split('\n')]
   if (statusOf(alerts[0]!) === 'firing') return own
-  const left = stillFiring
-    .slice(0, maxStillFiring)
-    .map(({ annotations }) => `Still firing: ${annotations.summary}`)
+  const left = severest(stillFiring, maxStillFiring).map(
+    ({ annotations }) => `Still firing: ${annotations.summary}`,
+  )
   const { expiry } = alerts[0]!.annotations
   return [...own, ...(expiry === undefined ? [] : [expiry]), ...left]
 }
@@ -98,7 +99,7 @@ export function alertsPerPost(form: PayloadFormat): number {
  */
 function alertmanagerBody(batch: readonly AlertRecord[], stillFiring: readonly AlertRecord[]): unknown {
   const first = batch[0]!
-  const listed = stillFiring.slice(0, maxStillFiring)
+  const listed = severest(stillFiring, maxStillFiring)
   const alerts = [...batch, ...listed]
   return {
     version: '4',

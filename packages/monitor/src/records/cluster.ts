@@ -23,6 +23,8 @@ export interface QuorumStatus {
 /** One sample of the brokers. Topic `kafka-metrics`, key: the cluster's name. */
 export interface BrokersRecord extends KafkaMetricsRecord, ClientExperience {
   brokers: BrokerStatus[]
+  /** The time at which the counters `written` began. Only samples with the same time can be compared. */
+  writtenSinceMs?: number
   /** Set if brokers that use ZooKeeper respond, but name no controller, as an isolated broker does. */
   namesNoController?: true
   /** The state of the controller quorum. Present only for KRaft clusters. */

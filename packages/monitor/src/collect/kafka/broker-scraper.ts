@@ -93,6 +93,7 @@ export class BrokerScraper implements AsyncDisposable {
   readonly #silentTopics: SilentTopics
   readonly #deadLetters: DeadLetterTopics
   readonly #written = new WrittenRecords()
+  #writtenSinceMs: number | undefined
   readonly #traffic: TopicTraffic
   readonly #stalled: StalledPartitions
   readonly #metrics = new Map<number, BrokerMetrics>()
@@ -158,6 +159,7 @@ export class BrokerScraper implements AsyncDisposable {
     ])
     await this.#pause()
     const leaders = new Map(partitions.map(({ name, leader }) => [name, leader]))
+    this.#writtenSinceMs ??= ts
     const written = this.#written.add(leaders.keys(), ends, leaders)
     await this.#pause()
     const experience = await this.#experienceOfClients(probe, { pages, ends }, readAt)
@@ -205,6 +207,7 @@ export class BrokerScraper implements AsyncDisposable {
       cluster: this.#options.cluster,
       brokers,
       written,
+      writtenSinceMs: this.#writtenSinceMs,
       ...experience,
       ...(this.#deadLetters.arrivals.length > 0 && { deadLetters: this.#deadLetters.arrivals }),
       ...(namesNoController && { namesNoController }),

@@ -1,5 +1,6 @@
 import type { TopicCounters, TrafficSample } from '../../records.ts'
 import { MetricsPage } from './metrics-page.ts'
+import { OffsetGrowth } from './offset-growth.ts'
 import type { Partition } from './partition-health.ts'
 
 /** The counters that brokers have for each topic. Apache's, behind the JMX exporter, have the first two. */
@@ -53,8 +54,7 @@ export class TopicTraffic {
   readonly #listed = new Map<string, Listed>()
   /** The last values of each broker, by metric and topic. */
   readonly #values = new Map<number, Map<string, number>>()
-  /** null: the partition exists, but its leader has not responded yet. */
-  #ends: Map<string, number | null> | null = null
+  readonly #growth = new OffsetGrowth()
   #dueMs = 0
 
   constructor(wallMs: number) {
@@ -94,15 +94,11 @@ export class TopicTraffic {
   }
 
   #addRecords(partitions: Scraped['partitions'], ends: Scraped['ends'], nowMs: number): void {
-    const known = new Map<string, number | null>()
-    for (const { topic, name } of partitions) {
-      // A partition that is new since the last sample began at offset 0.
-      const before = this.#ends === null ? null : this.#ends.has(name) ? this.#ends.get(name)! : 0
-      const end = ends.get(name) ?? before
-      known.set(name, end)
-      if (end !== null && before !== null) this.#add(topic, 'records', end - before, nowMs)
-    }
-    this.#ends = known
+    const growth = this.#growth.add(
+      partitions.map(({ name }) => name),
+      ends,
+    )
+    for (const { topic, name } of partitions) this.#add(topic, 'records', growth.get(name) ?? 0, nowMs)
   }
 
   #addPage(id: number, page: MetricsPage, nowMs: number): void {
