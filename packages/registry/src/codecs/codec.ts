@@ -29,14 +29,3 @@ export function parseExactly(json: string): unknown {
     return isRounded && /^-?\d+$/.test(context?.source ?? '') ? context!.source : value
   })
 }
-
-/** JSON is stored as it is. Like Confluent's serialisers, this does not validate it against its schema. */
-export const jsonCodec: Codec = {
-  kind: 'JSON',
-  name: '',
-  read: bytes => bytes.toString('utf8'),
-  write: json => {
-    JSON.parse(json)
-    return Buffer.from(json)
-  },
-}

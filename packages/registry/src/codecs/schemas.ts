@@ -1,7 +1,8 @@
 import type { RegistryClient, StoredSchema } from '@vivarium/kafka-client/formats'
-import { keepNewest } from '@vivarium/platform/internal/base'
+import { keepNewest, readAhead } from '@vivarium/platform/internal/base'
 import { avroCodec } from './avro.ts'
-import { type Codec, jsonCodec } from './codec.ts'
+import type { Codec } from './codec.ts'
+import { jsonCodec } from './json.ts'
 import { protobufCodec } from './protobuf.ts'
 import { referencesOf } from './references.ts'
 
@@ -48,7 +49,9 @@ export class Schemas {
     let known: Known
     try {
       const schema = await this.#registry.find(id, subject)
-      known = schema === null ? null : await this.#codecOf(schema)
+      // JSON can be read without the schemas that its schema refers to.
+      known =
+        schema && (await this.#codecOf(schema.schemaType === 'JSON' ? { ...schema, references: [] } : schema))
     } catch (error) {
       known = { problem: (error as Error).message }
       setTimeout(() => this.#known.delete(key), retryMs).unref()
@@ -96,6 +99,15 @@ export class Schemas {
     return { key: key!, value: value! }
   }
 
+  /** Returns a function that tells whether bytes were encoded with one of a subject's versions. */
+  async recognizerOf(subject: string): Promise<(bytes: Buffer) => boolean> {
+    const ids = new Set<number | null>()
+    const versions = (await this.#registry.versions(subject)) ?? []
+    for await (const [, schema] of readAhead(versions, version => this.#registry.version(subject, version)))
+      if (schema !== null) ids.add(schema.id)
+    return bytes => ids.has(bytes.length >= headBytes && bytes[0] === 0 ? bytes.readInt32BE(1) : null)
+  }
+
   /** Writes JSON with the newest schema of a subject. */
   async write(subject: string, json: string): Promise<Buffer> {
     return (await this.encoderOf(subject))(json)
@@ -112,8 +124,8 @@ export class Schemas {
   }
 
   async #codecOf(schema: StoredSchema): Promise<Codec> {
-    if (schema.schemaType === 'JSON') return jsonCodec
     const references = await referencesOf(this.#registry, schema)
+    if (schema.schemaType === 'JSON') return jsonCodec(schema.schema, references)
     return schema.schemaType === 'PROTOBUF'
       ? protobufCodec(schema.schema, references)
       : avroCodec(schema.schema, [...references.values()])

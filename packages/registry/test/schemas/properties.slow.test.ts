@@ -15,6 +15,7 @@ import { FieldDescriptorProto_Label, FileDescriptorSetSchema } from '@bufbuild/p
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import avsc from 'avsc'
 import { fc } from '../../../test-support/src/fast-check.ts'
+import { JsonSchema } from '../../src/schemas/json/json-schema.ts'
 import { parseSchema } from '../../src/schemas/parse.ts'
 import { descriptorSetOf } from '../../src/schemas/protobuf/protobuf.ts'
 import type { SchemaType } from '../../src/schemas/schema.ts'
@@ -73,6 +74,23 @@ test('JSON: a compatible schema accepts the values of the old one', () => {
     runs(600),
   )
   assert.ok(checked > 50)
+})
+
+test('JSON: the validator agrees with Ajv', () => {
+  const values = fc.sample(jsonValue, { seed, numRuns: 100 })
+  const holds = (text: string) => {
+    const isValid = new Ajv2020({ strict: false, meta: false, validateSchema: false }).compile(
+      JSON.parse(text),
+    )
+    const schema = new JsonSchema(text, new Map())
+    // A keyword that the validator cannot check may let an invalid value pass, but must refuse no valid one.
+    const isCheckable = !/\(\?[=!]|"format"/.test(text)
+    for (const value of values.filter(candidate => isCheckable || isValid(candidate))) {
+      const json = JSON.stringify(value)
+      assert.equal(schema.whyInvalid(json) === null, isValid(value), `${text}\n${json}`)
+    }
+  }
+  fc.assert(fc.property(jsonSchema.map(inDraft2020), holds), runs(600))
 })
 
 test('AVRO: a compatible schema reads the values of the old one', () => {

@@ -18,6 +18,13 @@ export function parseAvro(text: string, references: readonly string[]): Schema {
   return new AvroSchema(root, others, defects)
 }
 
+/** Returns only the type of a schema. */
+export function avroTypeOf(text: string, references: readonly string[]): AvroType {
+  const reader = new AvroReader()
+  for (const reference of references) reader.read(jsonOf(reference))
+  return reader.read(jsonOf(text))
+}
+
 class AvroSchema implements Schema {
   readonly type = 'AVRO'
   readonly text: string

@@ -5,6 +5,7 @@ import { compile } from './compile.ts'
 import { conjunctionOf, typedSchemas } from './constraints.ts'
 import { isSchema } from './keywords.ts'
 import type { Subschema } from './subschema.ts'
+import { Validator } from './validation.ts'
 
 export class JsonSchema implements Schema {
   readonly type = 'JSON'
@@ -12,6 +13,7 @@ export class JsonSchema implements Schema {
   readonly defects: readonly string[]
   readonly #root: Subschema
   #meaning: string | undefined
+  #validator: Validator | undefined
 
   /** `references` are the texts of the schemas that it references, by reference name. */
   constructor(source: string, references: ReadonlyMap<string, string>) {
@@ -48,6 +50,12 @@ export class JsonSchema implements Schema {
 
   hasField(name: string): boolean {
     return typedSchemas(conjunctionOf(this.#root)).some(schema => schema.map('properties').has(name))
+  }
+
+  /** Returns the reason why this schema does not allow a value, or null. Throws a SyntaxError for invalid JSON. */
+  whyInvalid(json: string): string | null {
+    this.#validator ??= new Validator(this.#root)
+    return this.#validator.problemOf(parseSchemaJson(json), json.length)
   }
 
   whyUnreadable(writer: ParsedSchema, isLenient = false) {
