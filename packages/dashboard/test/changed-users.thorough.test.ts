@@ -151,6 +151,29 @@ test('a new mask applies to a live tail that is open', async () => {
   assert.doesNotMatch(masked.text, /4111-x/)
 })
 
+test('a polled live tail is only for its user, gets new masks, and ends with the access to one of its topics', async () => {
+  const people = { anna: { role: 'read' }, ben: { role: 'read' } }
+  await setUsers(people)
+  const start = async (query: string) => {
+    let text = await (await get(`${tail}&isPolled=true${query}`, as('anna'))).text()
+    const path = `/topics/orders/scans/${/"more":"([^"]+)"/.exec(text)![1]}`
+    const read = async () => {
+      text += await (await get(path, as('anna'))).text()
+      return text
+    }
+    await until(async () => (await read()).includes('progress'))
+    return { path, read }
+  }
+  const [allowed, forbidden] = [await start(''), await start('&also=sal*')]
+  assert.equal((await get(allowed.path, as('ben'))).status, 404)
+  const masks = [{ topics: ['orders'], fields: ['card'] }]
+  await setUsers({ ...people, anna: { role: 'read', topics: ['orders'] } }, { masks })
+  await until(async () => (await get(forbidden.path, as('anna'))).status === 404)
+  await producer.send([{ topic: 'orders', value: '{"card":"4111-y","item":"rice"}' }])
+  await until(async () => (await allowed.read()).includes('rice'))
+  assert.doesNotMatch(await allowed.read(), /4111-y/)
+})
+
 test('the replay of a removed user is cancelled', async () => {
   const admin = { role: 'administer' }
   await setUsers({ admin, ben: { role: 'write' } })

@@ -3,7 +3,13 @@ import { test } from 'node:test'
 import { disksOf } from '@vivarium/broker/internal/planner'
 import { planFactor } from '@vivarium/jobs/internal'
 import type { MovePlan } from '../src/api/moves.ts'
-import { type PartitionLoad, planBalance, planEmptying, planOf } from '../src/server/moves/plan.ts'
+import {
+  type PartitionLoad,
+  planBalance,
+  planEmptying,
+  planOf,
+  withDrained,
+} from '../src/server/moves/plan.ts'
 
 const planReplication = (...[partitions, targets, factor]: Parameters<typeof planFactor>) =>
   planOf(planFactor(partitions, targets, factor), partitions, targets)
@@ -125,4 +131,10 @@ test('a plan that would fill the disks of a broker is refused', () => {
   assert.throws(() => planReplication(partitions, withFree(105e6), 2), /more than 90 %/)
   for (const freeBytes of [120e6, null])
     assert.equal(planEmptying(partitions, withFree(freeBytes), 0).moves.length, 1)
+})
+
+test('a plan shows a drained broker, and gives it nothing', () => {
+  const partitions = place([[0], 30], [[2], 30])
+  const plan = withDrained(planBalance(partitions, brokers(0, 2), 'size'), partitions, [1])
+  assert.deepEqual([plan.moves, plan.drained, sizes(plan)], [[], [1], [30, 0, 30]])
 })

@@ -43,7 +43,11 @@ before(async () => {
     join(folder, 'formats.json'),
     '[{ "topics": ["binary*"], "key": "int32", "value": "shop.Order" }]',
   )
-  brokers = await startCluster({ brokers: 1, schemaRegistry: true, brokerSettings: longTimeouts })
+  brokers = await startCluster({
+    brokers: 1,
+    schemaRegistry: true,
+    brokerSettings: { ...longTimeouts, 'vivarium.deleted.topic.retention.ms': 3_600_000 },
+  })
   const { bootstrapServers, schemaRegistry } = brokers
   client = new Cluster({ bootstrapServers })
   producer = new Producer(client)
@@ -352,7 +356,7 @@ test('decoded records are imported with their stored bytes, and an edit is not l
   assert.equal((await browse('visits', { search: 'page == "/b"' })).length, 1)
 })
 
-test('an import encodes with the schemas of its topic, unless the file is an export or the user declines', async () => {
+test('an import encodes with the schemas of its topic, unless the user declines', async () => {
   const registry = new RegistryClient(brokers.schemaRegistry)
   const schema = JSON.stringify({ type: 'record', name: 'Rebate', fields: [{ name: 'id', type: 'long' }] })
   await registry.register('rebates-value', { schema })
@@ -379,7 +383,9 @@ test('an import encodes with the schemas of its topic, unless the file is an exp
   await post('/topics/rebates/import?withoutSchema=true', '{"value":"plain"}')
   const before = (await stored('rebates')).map(({ value }) => value)
   assert.equal(before.at(-1)!.toString(), 'plain')
-  await post('/topics/rebates/import', await get('/topics/rebates/export?from=oldest'))
+  const exported = await get('/topics/rebates/export?from=oldest')
+  assert.match((await post<{ error: string }>('/topics/rebates/import', exported, 400)).error, /^line 4: /)
+  await post('/topics/rebates/import?withoutSchema=true', exported)
   assert.deepEqual(
     (await stored('rebates')).map(({ value }) => value),
     [...before, ...before],
@@ -779,4 +785,141 @@ test('the dead letters of Spring’s retry topics return to the application’s 
     (await stored('invoices')).map(one => `${one.partition} ${one.value} ${one.headers}`),
     ['1 v trace,t'],
   )
+})
+
+test('an export from another topic gets the schema of the topic into which it is imported', async () => {
+  const registry = new RegistryClient(brokers.schemaRegistry)
+  const schema = (name: string) =>
+    JSON.stringify({ type: 'record', name, fields: [{ name: 'id', type: 'int' }] })
+  await topicWith('plain-ids', [{ value: '{"id":1}' }, { key: 'k', value: null }])
+  await topicWith('junk', [{ value: Buffer.of(255, 0) }])
+  for (const name of ['Sale', 'Refund']) {
+    await topicWith(name)
+    await registry.register(`${name}-value`, { schema: schema(name) })
+  }
+  for (const as of ['jsonl', 'csv'])
+    await post(`/topics/Sale/import?as=${as}`, await get(`/topics/plain-ids/export?as=${as}`))
+  await post('/topics/Refund/import', await get('/topics/Sale/export'))
+  for (const name of ['Sale', 'Refund']) {
+    const schemas = (await browse(name, { from: 'oldest' })).map(
+      ({ value }) => value && value.schema!.split(': ')[1],
+    )
+    assert.deepEqual(schemas, [name, null, name, null])
+  }
+  const { error } = await post<{ error: string }>(
+    '/topics/Sale/import',
+    await get('/topics/junk/export'),
+    400,
+  )
+  assert.match(error, /the value is binary, and lacks the topic's schema/)
+})
+
+test('a record is checked against its topic’s JSON Schema, unless the user declines', async () => {
+  const schema = JSON.stringify({
+    type: 'object',
+    properties: { id: { type: 'string' } },
+    additionalProperties: false,
+  })
+  await new RegistryClient(brokers.schemaRegistry).register('checked-value', { schema, schemaType: 'JSON' })
+  await topicWith('checked')
+  const value = '{"idd":"abc"}'
+  for (const [route, body] of [
+    ['messages', { value }],
+    ['messages', { value, withSchema: ['value'] }],
+    ['import?as=lines', value],
+  ] as const)
+    assert.match(
+      (await post<{ error: string }>(`/topics/checked/${route}`, body, 400)).error,
+      /idd: the schema does not allow it/,
+    )
+  for (const body of [{ value: '{"id":"abc"}' }, { value, withSchema: [] }, { key: 'k', value: null }])
+    await post('/topics/checked/messages', body, 201)
+  const found = await browse('checked', { from: 'oldest' })
+  assert.deepEqual(
+    found.map(record => record.value && record.value.schema !== undefined),
+    [true, false, null],
+  )
+})
+
+test('hot keys and the lag of a group do not count what consumers never receive', async () => {
+  await topicWith('ledger')
+  await using writer = await transactionalProducer('ledger')
+  await writer.send(times(3, () => ({ topic: 'ledger', key: 'aborted', value: '' })))
+  await writer.abort()
+  await writer.send([{ topic: 'ledger', key: 'committed', value: '' }])
+  await writer.commit()
+  await untilEndIs('ledger', 6)
+  const { keys } = JSON.parse(await get('/topics/ledger/keys'))
+  assert.deepEqual(keys, [{ key: 'committed', records: 1, partition: 0 }])
+  for (const [offset, lag] of [
+    [0, 2],
+    [4, 2],
+    [5, 0],
+  ] as const) {
+    await new Admin(client).alterConsumerGroupOffsets('auditors', [{ topic: 'ledger', partition: 0, offset }])
+    assert.equal(JSON.parse(await get('/groups/auditors')).partitions[0].lag, lag)
+  }
+})
+
+test('a polled live tail ends each response at once, and loses and repeats no record', async () => {
+  await topicWith('polled')
+  const events = linesOf<RecordEvent>(await get('/topics/polled/messages?from=live&isPolled=true'))
+  const { more } = events.at(-1) as { more: string }
+  const poll = async () => events.push(...linesOf<RecordEvent>(await get(`/topics/polled/scans/${more}`)))
+  await until(
+    async () => (await poll()) > 0 && events.some(event => 'progress' in event),
+    'the tail does not begin',
+  )
+  const received = () => values(events.flatMap(event => ('messages' in event ? event.messages : [])))
+  const sent = times(3_000, n => `${n}`.padEnd(1_000))
+  await producer.send(sent.map(value => ({ topic: 'polled', value })))
+  await until(async () => (await poll()) > 0 && received().length >= sent.length, 'records are missing')
+  assert.deepEqual(received(), sent)
+  assert.equal((await fetch(`${origin}/topics/ledger/scans/${more}`)).status, 404)
+})
+
+test('mistakes about znodes and quotas are refused with their reason', async () => {
+  const refusal = async (path: string, body: object, status = 400) =>
+    (await post<{ error: string }>(path, body, status)).error
+  for (const path of ['/..', '/a/./b', '/a\u0001'])
+    assert.match(await refusal('/znodes', { path, data: '' }), /is not valid in ZooKeeper/)
+  for (const data of ['x'.repeat(1024 * 1024), 'é'.repeat(600_000)]) {
+    assert.match(await refusal('/znodes', { path: '/large', data }), /can hold at most/)
+    assert.match(
+      await refusal('/znodes/import', { znodes: [{ path: '/large', text: data }] }),
+      /can hold at most/,
+    )
+  }
+  assert.match(await refusal('/znodes', { path: '/large', data: 'x'.repeat(5e6) }, 413), /larger than 4 MiB/)
+  await post('/znodes', { path: '/large...', data: 'x'.repeat(1_040_000) }, 201)
+  const { parents } = await post<{ parents: string[] }>('/znodes/import', { znodes: [{ path: '/p/q/a' }] })
+  assert.deepEqual(parents, ['/p', '/p/q'])
+  const setQuota = async (user: string | null, rate: number | null) => {
+    const body = JSON.stringify({ entity: { user }, limits: { producer_byte_rate: rate } })
+    const headers = { 'content-type': 'application/json' }
+    return (await fetch(`${origin}/access/quotas`, { method: 'PUT', headers, body })).status
+  }
+  assert.deepEqual(
+    [await setQuota('*', 1e9), await setQuota('*', null), await setQuota(null, 1e9)],
+    [400, 200, 200],
+  )
+})
+
+test('an undelete that is refused advises no flag of the command line', async () => {
+  await topicWith('twice', [{ value: 'old' }])
+  await new Admin(client).deleteTopics(['twice'])
+  const kept = async (): Promise<{ name: string; topicId: string }[]> =>
+    JSON.parse(await get('/deleted-topics')).topics
+  await until(async () => (await kept()).some(({ name }) => name === 'twice'), 'the topic is not kept')
+  await until(
+    () =>
+      topicWith('twice', [{ value: 'new' }]).then(
+        () => true,
+        () => false,
+      ),
+    'the name stays taken',
+  )
+  const { topicId } = (await kept()).find(({ name }) => name === 'twice')!
+  const { error } = await post<{ error: string }>('/deleted-topics/twice/undelete', { topicId }, 409)
+  assert.match(error, /delete that topic, and undelete the older one of the two$/)
 })

@@ -100,3 +100,15 @@ test('availability is the fraction of successful canary checks, ignoring the int
     values: [1, 0.5, null],
   })
 })
+
+test('the write rate is unknown between the samples of two runs of the monitor', () => {
+  const samples = [
+    { ...sample(0, {}), written: 0, writtenSinceMs: 1 },
+    { ...sample(10, {}), written: 2_880, writtenSinceMs: 2 },
+    { ...sample(20, {}), written: 2_900, writtenSinceMs: 2 },
+  ]
+  assert.deepEqual(clusterSeries(samples, 10_000, () => true).values.recordsIn, [null, 2])
+  const state = new LiveState('c', [])
+  for (const record of samples) state.setBrokers(record)
+  assert.deepEqual(state.charts().throughput, [{ ts: 20_000, recordsPerSecond: 2 }])
+})

@@ -114,8 +114,8 @@ test('charts of a week have no more points than those of an hour, and gaps where
 
 test('the log of a past time is found, also when the newest entries are later', async () => {
   const range = { from: nightMs + 60_000, to: nightMs + 119_000 }
-  const logs = await past.logs(range)
   const query = { level: 'INFO', search: '', server: '', template: '', ...range } as const
+  const logs = await past.logs(query)
   const { kinds } = logs.kinds(query)
   assert.deepEqual(
     kinds.map(({ message, count }) => [message, count]),
@@ -182,4 +182,49 @@ test('a time range that is held in memory is not read from Kafka', async t => {
   const history = new History(nodeClock, new StoredHistory(client), recent)
   const [, charts] = await loadIncidentPage(history, { from: nightMs + 60_000, to: nightMs + 360_000 })
   assert.deepEqual([charts.throughput.length, requests.mock.callCount()], [51, 0])
+})
+
+test('the last hour is searched behind a flood, also in exceptions, and the page says what it has thinned out', async () => {
+  const startMs = Date.now() - 600_000
+  const recent = new RecentHistory(startMs)
+  const entry = { server: 'broker-1', class: 'Log', level: 'INFO' }
+  const flood = Array.from({ length: 30_000 }, (_, n) => ({ message: `Fetched ${n}.`, template: 'f' }))
+  const rare = {
+    level: 'ERROR',
+    message: 'Failed',
+    template: 'e',
+    stack: 'IOException: disk full\n  at write',
+  }
+  const entries = [rare, ...flood].map((own, n) => ({ ...entry, ...own, ts: startMs + n }) as LogRecord)
+  await using producer = new Producer(client)
+  await producer.send(
+    entries.map(log => ({ topic: 'kafka-logs', value: JSON.stringify(log), timestampMs: log.ts })),
+  )
+  for (const log of entries) recent.addLog(log)
+  const history = new History(nodeClock, new StoredHistory(client), recent)
+  const find = async (search: string) => {
+    const query = { level: 'INFO', search, server: '', from: Date.now() - hourMs, to: Date.now() } as const
+    const { kinds, thinnedUntilMs, unsearchedUntilMs } = (await history.logs(query)).kinds(query)
+    return [kinds.map(({ message }) => message), thinnedUntilMs !== undefined, unsearchedUntilMs]
+  }
+  assert.deepEqual(await find('DISK full'), [['Failed'], false, undefined])
+  assert.deepEqual(await find('Fetched 7.'), [['Fetched 7.'], false, undefined])
+  assert.deepEqual(await find('nowhere'), [[], false, undefined])
+  assert.deepEqual(await find(''), [['Failed', 'Fetched 29999.'], true, undefined])
+})
+
+test('a critical alert is found behind a flood of warnings and of conditions that never fire', async () => {
+  const from = Date.now() - 600_000
+  const flood = ['firing', 'pending'].flatMap(state => Array(3_000).fill({ state, severity: 'warning' }))
+  const changes = [{ state: 'firing', severity: 'critical' }, ...flood].map((own, n) => ({
+    ...own,
+    id: `a${n}`,
+    ts: from + n,
+  }))
+  await using producer = new Producer(client)
+  await producer.send(
+    changes.map(alert => ({ topic: 'alerts-history', value: JSON.stringify(alert), timestampMs: alert.ts })),
+  )
+  const alerts = await past.alerts({ from, to: Date.now() })
+  assert.deepEqual([alerts.length, alerts[0]!.id, alerts.at(-1)!.id], [2_000, 'a3000', 'a0'])
 })

@@ -83,3 +83,60 @@ test('a new version is also checked against the versions that are too old to be 
   )
   assert.deepEqual([refusals, conflicts.map(({ version }) => version)], [[], [1]])
 })
+
+test('a draft does not replace a version that was registered since it was begun', async () => {
+  const note = { name: 'note', type: 'string', default: '' }
+  await subjects.register('carts-value', { ...order(id), basedOn: 0 })
+  await assert.rejects(subjects.register('carts-value', { ...order(id, note), basedOn: 0 }), /already exists/)
+  await subjects.register('carts-value', { ...order(id, note), basedOn: 1 })
+  const late = order(id, { ...note, name: 'colour' })
+  assert.equal((await subjects.check('carts-value', { ...late, basedOn: 1 })).newer?.version, 2)
+  await assert.rejects(
+    subjects.register('carts-value', { ...late, basedOn: 1 }),
+    /registered version 2 meanwhile/,
+  )
+  assert.equal((await subjects.check('carts-value', { ...late, basedOn: 2 })).newer, undefined)
+  await subjects.register('carts-value', { ...late, basedOn: 2 })
+})
+
+test('a change that the registry accepts is reported if consumers would get other values', async () => {
+  const avro = (type: unknown) => order({ name: 'total', type })
+  const decimal = (scale: number, precision = 9) => ({
+    type: 'bytes',
+    logicalType: 'decimal',
+    precision,
+    scale,
+  })
+  const time = (logicalType: string) => ({ type: 'long', logicalType })
+  const list = (items: unknown) => ['null', { type: 'array', items }]
+  const proto = (fields: string): SchemaDraft => ({
+    type: 'PROTOBUF',
+    text: `syntax = "proto3"; message M { ${fields} }`,
+    references: [],
+  })
+  const changes: [SchemaDraft, SchemaDraft, RegExp][] = [
+    [
+      avro(decimal(2)),
+      avro(decimal(4)),
+      /^total changes from a decimal with scale 2 to a decimal with scale 4$/,
+    ],
+    [avro(list(decimal(2))), avro(list(decimal(0))), /scale 2 to a decimal with scale 0/],
+    [avro(decimal(2)), avro('string'), /scale 2 to string/],
+    [avro(time('timestamp-millis')), avro(['null', time('timestamp-micros')]), /millis to timestamp-micros/],
+    [proto('int32 a = 1;'), proto('uint32 a = 1;'), /M.a changes from int32 to uint32/],
+    [
+      proto('int32 a = 1; int32 b = 2;'),
+      proto('int32 b = 1; int32 a = 2;'),
+      /M.a has the number 1, which now belongs to b/,
+    ],
+    [avro(decimal(2)), avro(decimal(2, 12)), /^$/],
+    [avro('long'), avro(time('timestamp-millis')), /^$/],
+    [proto('int32 a = 1;'), proto('int64 renamed = 1;'), /^$/],
+  ]
+  for (const [n, [before, after, expected]] of changes.entries()) {
+    await subjects.register(`change-${n}`, before)
+    const { refusals, conflicts } = await subjects.check(`change-${n}`, after)
+    assert.deepEqual(refusals, [])
+    assert.match(conflicts.flatMap(({ misreadings }) => misreadings).join(), expected)
+  }
+})

@@ -6,6 +6,8 @@ import { partitionName, rebalance } from '@vivarium/kafka-protocol/internal'
 interface Survey {
   /** The brokers that may receive replicas: those that are up, and not drained. */
   readonly targets: readonly Target[]
+  /** The brokers that are up, but drained. */
+  readonly drained: readonly number[]
   /** The size of each partition's largest replica, by `topic-partition`. */
   readonly sizes: ReadonlyMap<string, number>
   readonly warnings: readonly string[]
@@ -28,7 +30,12 @@ export async function surveyBrokers(cluster: Cluster): Promise<Survey> {
     return { id, rack: rack ?? host, disks: disksOf(directories) }
   }
   const brokers = await Promise.all([...cluster.brokers].map(ask))
-  return { targets: brokers.filter(({ id }) => !drained.includes(id)), sizes, warnings }
+  return {
+    targets: brokers.filter(({ id }) => !drained.includes(id)),
+    drained: drained.filter(id => cluster.brokers.has(id)),
+    sizes,
+    warnings,
+  }
 }
 
 /**

@@ -29,7 +29,7 @@ const spec = {
     },
     'no-wait': { about: 'Exit once the controller has begun.' },
     status: { about: 'Print the progress, and change nothing.' },
-    cancel: { about: 'Stop, and revert all reassignments in progress.' },
+    cancel: { about: 'Stop, and revert the reassignments in progress. Finished ones stay.' },
   },
   examples: [
     'vivarium rebalance --dry-run',
@@ -118,6 +118,8 @@ async function execute(
   }
   if (status.drained.length > 0)
     out.text(`Brokers that get no new replicas until vivarium drain --undo: ${status.drained.join(', ')}\n`)
+  if (request.action === 'cancel' && out.isForTerminal)
+    out.notice('Partitions that have finished moving stay on their new brokers.')
   if (request.action === 'undrain')
     out.text(
       'A topic from which --reduce-replicas has taken replicas gets them back with: vivarium topics alter TOPIC --replication-factor 3\n',

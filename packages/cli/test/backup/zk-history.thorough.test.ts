@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { gunzipSync } from 'node:zlib'
+import { historyInServers } from '@vivarium/backup/internal/znode-history'
+import { nodeDisk } from '@vivarium/platform/node'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { until } from '../../../test-support/src/until.ts'
 import { startCluster, type TestCluster } from '../../../testing/src/index.ts'
@@ -52,6 +54,45 @@ test('the history lists each successful change with its session and a diff, and 
   assert.ok(stdout.includes(`session 0x${session}  change /motd\n     a\n    -b\n    +c\n`), stdout)
   assert.match(stdout, /delete \/motd\/lock\n.*Changes of \/motd: 4/s)
   assert.ok(!stdout.includes('\u001b'))
+})
+
+test('a restore lists the deleted parent that it brings back, with the data and ACL that it had', async () => {
+  const acl = [{ perms: 15, id: { scheme: 'world', id: 'anyone' } }]
+  await zk.create('/p', 'parent', { acl })
+  await zk.create('/p/other')
+  const { stat } = await zk.create('/p/a', 'child')
+  await until(async () => (await zk.setData('/', '')).mtime > stat.mtime, 'the clock stands still')
+  for (const path of ['/p/a', '/p/other', '/p']) await zk.delete(path)
+  const at = new Date(Number(stat.mtime)).toISOString()
+  const { stdout, stderr } = await run(`restore /p/a --at ${at} --zookeeper ${servers.zookeeperConnect}`)
+  assert.match(stdout, /: 2\.\ncreate \/p\n.*create \/p\/a\n/s)
+  assert.match(stderr, /\/p no longer exists, so it is restored too/)
+  assert.deepEqual(await servers.znodes('/p'), { '/p': 'parent', '/p/a': 'child' })
+  assert.deepEqual((await zk.getAcl('/p')).acl, acl)
+})
+
+test('of several servers, the history is read from one that has the newest changes', async () => {
+  await zk.create('/versions', 'old')
+  await cp(join(folder, 'live'), join(folder, 'stopped'), { recursive: true })
+  await zk.setData('/versions', 'new')
+  const query = {
+    isWanted: (path: string) => path === '/versions',
+    untilMs: Infinity,
+    listsChanges: true,
+    warn() {},
+  }
+  const changesIn = async (...names: string[]) =>
+    (
+      await historyInServers(
+        nodeDisk,
+        names.map(name => ({ dataDir: join(folder, name) })),
+        query,
+      )
+    ).changes.length
+  assert.deepEqual(
+    [await changesIn('missing', 'stopped', 'live'), await changesIn('missing', 'stopped')],
+    [2, 1],
+  )
 })
 
 test('zk restore restores a subtree with its ACLs, and leaves ephemeral znodes unchanged', async () => {

@@ -37,11 +37,21 @@ test('Drain empties a broker and keeps new topics off it, until the drain is und
 
   await page.goto(`http://127.0.0.1:${port}/brokers/${name}`)
   await page.getByRole('link', { name: 'Drain …' }).click()
+  await page.getByRole('button', { name: `Drain ${name} …` }).click()
+  await page.getByLabel('Throttle').fill('0,5')
+  await shows(page, 'with a decimal point and without a unit, such as 0.5')
+  await page.keyboard.press('Escape')
   await confirm(`Drain ${name} …`, 'Drain')
   await shows(page, `${name} has no replicas, and gets no new ones. It can be removed.`)
   await keepPicture(page, 'drained')
   await until(async () => !(await brokersOf('orders')).has(leaving!))
   assert.ok(!(await create('during')).has(leaving!))
+
+  await page.getByLabel('Goal').selectOption('size')
+  await shows(page, 'The brokers that are not drained are balanced')
+  await page.getByRole('row', { name: `${name} 0 ` }).waitFor()
+  await keepPicture(page, 'balanced-beside-drained')
+  await page.getByRole('link', { name, exact: true }).click()
 
   await confirm('Undo the drain …', 'Undo the drain')
   await shows(page, `${name} has no replicas now, but a new topic may get some there.`)

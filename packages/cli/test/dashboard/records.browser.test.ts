@@ -164,7 +164,7 @@ test('records between two times are found in a chosen time zone', { skip }, asyn
 test('all matches are exported as CSV, and the file is imported', { skip }, async () => {
   await topicWith('orders-copy')
   await open('/topics/orders?limit=5&columns=key,customer.name', 1280)
-  await shows(page, '5 of 250')
+  await shows(page, '5 of up to 250')
   await button('Export …').click()
   await dialog().getByLabel('File format').selectOption('csv')
   const downloading = page.waitForEvent('download')

@@ -3,7 +3,7 @@ import type { ClusterEvent, TimeRange } from './history.ts'
 import type { LogEntry } from './logs.ts'
 
 /** Represents similar log entries in a timeline: a single example entry, and the number of occurrences. */
-export interface LogEvent extends Omit<LogEntry, 'stack'> {
+export interface LogEvent extends Omit<LogEntry, 'id' | 'stack'> {
   stack?: string | undefined
   kind: 'log'
   count: number

@@ -22,8 +22,16 @@ export interface LogKind {
   perMinute: number[]
 }
 
-export interface LogPage {
-  /** Number of entries that the page covers, and the time of the oldest. */
+/** The parts of a time range that an answer does not cover completely. */
+export interface LogGaps {
+  /** Entries up to this time were not searched, because there are too many or because Kafka is down. */
+  unsearchedUntilMs?: number | undefined
+  /** Up to this time, only some entries of the frequent kinds are counted. Rare kinds are complete. */
+  thinnedUntilMs?: number | undefined
+}
+
+export interface LogPage extends LogGaps {
+  /** The number of matching entries. `sinceMs` is the time of the oldest entry that the page covers. */
   entries: number
   sinceMs: number | null
   kinds: LogKind[]
@@ -34,7 +42,9 @@ export interface LogPage {
   found: number
 }
 
-export type LogEntry = Pick<LogRecord, 'ts' | 'server' | 'level' | 'class' | 'message' | 'stack'>
+export type LogEntry = Pick<LogRecord, 'ts' | 'server' | 'level' | 'class' | 'message' | 'stack'> & {
+  id: string
+}
 
 const levels = z.enum(['INFO', 'WARN', 'ERROR']).default('INFO')
 const fields = {

@@ -28,6 +28,8 @@ export interface MovePlan {
   /** Whether further reassignments would help once this plan has finished. */
   hasMore: boolean
   brokers: { id: number; before: BrokerLoad; after: BrokerLoad }[]
+  /** The brokers that get no replicas, because they are drained. Missing for the goal `replication`. */
+  drained?: number[]
   /** Only for the goal `empty`. */
   drain?: DrainState
 }

@@ -77,6 +77,8 @@ export type RecordEvent =
   | { notice: string }
   /** The reason why records may be missing. The readable ones are still sent. */
   | { error: string }
+  /** Only with `isPolled`: the scan goes on, and `GET /api/topics/:name/scans/:scan` with this id returns its next lines. */
+  | { more: string }
 
 const natural = z.coerce.number().int().min(0)
 const flag = z.enum(['true', 'false']).default('false')
@@ -135,6 +137,8 @@ export const recordQuery = recordSelection.extend({
   limit: z.coerce.number().int().min(1).max(1000).optional(),
   /** `true` responds with a file that has one whole record a line. */
   download: flag,
+  /** `true` ends the response after a moment, with `more` if the scan goes on. */
+  isPolled: flag,
 })
 export type RecordQuery = z.output<typeof recordQuery>
 
@@ -171,8 +175,11 @@ export const newRecord = z.strictObject({
   value: text.nullable(),
   /** `base64`: key, value and headers hold binary data. */
   encoding: z.enum(['text', 'base64']).default('text'),
-  /** Parts that are JSON and will be encoded with the latest schema of the topic. */
-  withSchema: z.array(z.enum(['key', 'value'])).default([]),
+  /**
+   * Parts that are JSON and will be encoded with the latest schema of the topic. Default: the parts that have a
+   * schema, unless they are binary.
+   */
+  withSchema: z.array(z.enum(['key', 'value'])).optional(),
   headers: z.array(z.tuple([z.string(), text.nullable()])).default([]),
 })
 export type NewRecord = z.output<typeof newRecord>

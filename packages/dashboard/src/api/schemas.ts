@@ -27,6 +27,8 @@ export interface SchemaConflict {
   newReader: string[]
   /** Reasons why consumers that use that version cannot read records of the new schema. */
   oldReader: string[]
+  /** Changes that the registry accepts, but after which consumers get other values than were written. */
+  misreadings: string[]
 }
 
 /** The consequences of a new version. */
@@ -36,6 +38,8 @@ export interface SchemaVerdict {
   conflicts: SchemaConflict[]
   /** Consumer groups that read the topic. */
   groups: string[]
+  /** The latest version, if it is not the one on which the draft is based. */
+  newer?: SchemaVersion | undefined
   /** Say why groups may be missing. */
   problems?: string[] | undefined
 }
@@ -46,6 +50,8 @@ export const schemaDraft = z.strictObject({
   references: z
     .array(z.strictObject({ name: z.string(), subject: z.string(), version: z.number().int() }))
     .default([]),
+  /** The version that was edited, or 0 for a new subject. If another one is the latest, nothing is registered. */
+  basedOn: z.int().min(0).optional(),
 })
 export type SchemaDraft = z.output<typeof schemaDraft>
 

@@ -126,4 +126,9 @@ export const topicChange = z.strictObject({
 export type TopicChange = z.output<typeof topicChange>
 
 /** An undelete request identifies the topic by id, because several deleted topics may have the same name. */
-export const topicToUndelete = z.strictObject({ topicId: z.string().min(1).max(64) })
+export const topicToUndelete = z.strictObject({
+  topicId: z.string().min(1).max(64),
+  /** Restores the topic although no live broker has some of its partitions. */
+  isPartial: z.boolean().default(false),
+})
+export type TopicToUndelete = z.output<typeof topicToUndelete>

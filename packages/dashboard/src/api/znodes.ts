@@ -1,4 +1,5 @@
 import type { AuditRecord } from '@vivarium/monitor'
+import { pathProblem } from '@vivarium/zookeeper-protocol'
 import { z } from 'zod'
 import type { Content } from './records.ts'
 
@@ -73,6 +74,8 @@ export interface ImportResult {
   kept: number
   /** Number of new znodes that everybody may read and change, because their copies have no ACL. */
   withoutAcl: number
+  /** The missing ancestors that are created too, empty and open to everybody, because the file lacks them. */
+  parents?: string[] | undefined
 }
 
 /** `hidden`: the dashboard's ZooKeeper user may not read this version. null: the znode does not exist. */
@@ -103,7 +106,11 @@ export interface RestoreResult {
 const path = z
   .string()
   .max(4096)
-  .regex(/^\/(?:[^/]+(?:\/[^/]+)*)?$/, 'begins with / and does not end with it')
+  .superRefine((text, context) => {
+    const problem = pathProblem(text)
+    if (problem !== null)
+      context.addIssue({ code: 'custom', message: `is not valid in ZooKeeper: the ${problem}` })
+  })
 export const znodePlace = z.object({ path })
 export const znodeQuery = z.object({ path, filter: z.string().max(200).optional() })
 export const znodeExport = z.object({ path, isPreview: z.enum(['true', 'false']).optional() })
@@ -118,7 +125,7 @@ export const znodeRestore = z.strictObject({
   isPreview: z.boolean().default(false),
 })
 export type ZnodeRestore = z.output<typeof znodeRestore>
-const content = z.string().max(1024 * 1024)
+const content = z.string()
 export const newZnode = z.strictObject({ path, data: content })
 export const znodeEdit = z.strictObject({
   path,

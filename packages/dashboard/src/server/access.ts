@@ -1,6 +1,7 @@
 import { type Acl, Admin, type Cluster, type QuotaEntity, ServerError } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { AccessView, QuotaChange } from '../api/access.ts'
+import { quotaNameProblem } from '../api/quota-names.ts'
 import { RequestError } from './http.ts'
 
 const settings = ['super.users', 'allow.everyone.if.no.acl.found']
@@ -71,7 +72,7 @@ export class Access {
       (limit): limit is [string, number | null] => limit[1] !== undefined,
     )
     if (given.some(([, value]) => value !== null))
-      for (const name of Object.values(entity)) demandTrimmed(name ?? '')
+      for (const name of Object.values(entity)) demandQuotaName(name ?? '')
     const named = Object.fromEntries(Object.entries(entity).filter(([, name]) => name !== undefined))
     await this.#admin.alterClientQuotas(named as QuotaEntity, Object.fromEntries(given))
   }
@@ -93,6 +94,12 @@ export class Access {
     const configs = await this.#admin.describeConfigs({ type: 'broker', name }, settings)
     return new Map(configs.map(({ name: key, value }) => [key, value]))
   }
+}
+
+function demandQuotaName(name: string): void {
+  demandTrimmed(name)
+  const problem = quotaNameProblem(name)
+  if (problem !== null) throw new RequestError(400, `${problem} Its name is null.`)
 }
 
 function demandTrimmed(name: string): void {

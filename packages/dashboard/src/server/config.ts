@@ -3,6 +3,11 @@ import { readSettings } from '@vivarium/monitor/settings'
 import type { Disk } from '@vivarium/platform'
 import { z } from 'zod'
 
+const serverDirectories = z.strictObject({
+  dataDir: z.string().min(1),
+  dataLogDir: z.string().min(1).optional(),
+})
+
 const schema = z.strictObject({
   ...watchedSettings,
   host: z.string().default('127.0.0.1'),
@@ -76,10 +81,11 @@ const schema = z.strictObject({
    * encoded.
    */
   formatsDirectory: z.string().optional(),
-  /** The directories of a ZooKeeper server, from whose transaction logs the history of znodes is read. */
-  znodeHistory: z
-    .strictObject({ dataDir: z.string().min(1), dataLogDir: z.string().min(1).optional() })
-    .optional(),
+  /**
+   * The directories of a ZooKeeper server, from whose transaction logs the history of znodes is read. Of a list of
+   * servers, the one with the most complete logs is read.
+   */
+  znodeHistory: z.union([serverDirectories, z.array(serverDirectories).min(1)]).optional(),
 })
 
 /** Settings of a dashboard: the cluster it shows, and its own address. */

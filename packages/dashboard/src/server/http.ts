@@ -66,6 +66,9 @@ const statusOfZooKeeper: Record<number, Status> = {
   [zooKeeperCode.NODEEXISTS]: 409,
   [zooKeeperCode.NOTEMPTY]: 409,
   [zooKeeperCode.NOAUTH]: 403,
+  [zooKeeperCode.BADARGUMENTS]: 400,
+  [zooKeeperCode.INVALIDACL]: 400,
+  [zooKeeperCode.NOCHILDRENFOREPHEMERALS]: 400,
 }
 
 /** Explanations of frequent refusals for users. */
@@ -81,6 +84,9 @@ const explainedByZooKeeper: Record<number, string> = {
   [zooKeeperCode.NONODE]: 'does not exist',
   [zooKeeperCode.BADVERSION]: 'was changed by somebody else since you opened it',
   [zooKeeperCode.NODEEXISTS]: 'exists already',
+  [zooKeeperCode.INVALIDACL]:
+    'cannot get this ACL, because ZooKeeper does not know a scheme or accept an id in it',
+  [zooKeeperCode.NOCHILDRENFOREPHEMERALS]: 'cannot be created, because its parent is ephemeral',
   [zooKeeperCode.NOAUTH]: 'is protected by an ACL that does not allow this to the dashboard’s ZooKeeper user',
 }
 

@@ -5,10 +5,28 @@ import { groupSegment } from '../api/group-path.ts'
 import type { Api } from '../server/api.ts'
 import { resolve } from './base-path.ts'
 
-const reconnectMs = 3_000
+/** Aborts the changes that the running action of a dialog has requested. */
+let cancellation: AbortSignal | null = null
 
 /** The server's API, with its types. */
-export const api = withEncodedParams(hc<Api>(resolve('/api')))
+export const api = withEncodedParams(hc<Api>(resolve('/api'), { fetch: send }))
+
+function send(url: RequestInfo | URL, init: RequestInit = {}): Promise<Response> {
+  return fetch(url, init.method === 'GET' ? init : { ...init, signal: cancellation })
+}
+
+/**
+ * Runs an action whose changes `signal` aborts. A browser queues requests while its connections are busy, and would
+ * otherwise send a change long after the user has cancelled it.
+ */
+export async function cancellable<T>(signal: AbortSignal, action: () => Promise<T>): Promise<T> {
+  cancellation = signal
+  try {
+    return await action()
+  } finally {
+    if (cancellation === signal) cancellation = null
+  }
+}
 
 /**
  * Wraps Hono's client to percent-encode path parameters, because the name of a group, subject or user may
@@ -79,32 +97,6 @@ export async function refusalOf(response: Answer<unknown>): Promise<Error> {
   return response.status >= 500 ? new Unanswered(message) : new Refused(response.status, message)
 }
 
-/** Follows server-sent events until the returned function is called. */
-export function listen(
-  url: string | URL,
-  handlers: Record<string, (event: MessageEvent) => void>,
-): () => void {
-  let events: EventSource
-  let timer = 0
-  const open = () => {
-    events = new EventSource(url)
-    for (const [name, handler] of Object.entries(handlers)) events.addEventListener(name, handler)
-    // EventSource does not reconnect after an HTTP error, such as a proxy's 502, so reconnect here.
-    // EventSource also hides the status code, so send a separate request to check whether the login has
-    // expired.
-    events.addEventListener('error', () => {
-      if (events.readyState !== events.CLOSED) return
-      fetch(resolve('/icon.svg')).then(askForLogin, () => {})
-      timer = window.setTimeout(open, reconnectMs)
-    })
-  }
-  open()
-  return () => {
-    events.close()
-    clearTimeout(timer)
-  }
-}
-
 /** Incremented after every change made on this page, which reloads the data at once. */
 export const changes: Signal<number> = signal(0)
 
@@ -130,12 +122,12 @@ export function useAnswer<T>(key: string, load: () => Promise<T>, everyMs = 0): 
 
 /**
  * Like `useAnswer`, for a list that the user filters by typing. The results for the previous `text` stay
- * visible until the new results arrive; `isPending` is true meanwhile.
+ * visible until the new results arrive; `isPending` is true meanwhile. The signal aborts when they are no longer needed.
  */
 export function useSearch<T>(
   key: string,
   text: string,
-  load: () => Promise<T>,
+  load: (signal: AbortSignal) => Promise<T>,
   everyMs = 0,
 ): Asked<T> & { isPending: boolean } {
   const [state, setState] = useState<(Asked<T> & { key: string; text: string }) | null>(null)
@@ -144,7 +136,7 @@ export function useSearch<T>(
     () =>
       repeat(everyMs, async signal => {
         try {
-          const value = await load()
+          const value = await load(signal)
           if (!signal.aborted) setState({ key, text, value, error: null })
         } catch (error) {
           const isMissing = error instanceof Refused && error.status === 404

@@ -37,9 +37,7 @@ export function reasonsOf(group: GroupDetails, nowMs: number): string[] {
       `The group has never committed ${named(uncommitted)}, so it is unknown whether it has read ${records} there.`,
     )
   }
-  // `lag` is current, but the page displays `look.lag`, which the monitor sampled a few seconds ago. Say "no
-  // lag" only if the displayed number agrees.
-  if (lag === 0) return look?.lag || reasons.length > 0 ? reasons : ['The group has no lag.']
+  if (lag === 0) return reasons.length > 0 ? reasons : ['The group has no lag.']
   if (look?.waitsFor !== undefined)
     reasons.push(
       `Consumers with read_committed wait for ${transactionInWords(look.waitsFor)}. Let its producer finish, or restart the producer.`,

@@ -6,7 +6,7 @@ import type { Brief, BriefSnapshot, BriefUpdate, Sample, ThroughputSample } from
 import { isAbout } from '../api/parts.ts'
 import { includesRole, isRestricted, type Me, type Role } from '../api/users.ts'
 import { resolve } from './base-path.ts'
-import { listen } from './client.ts'
+import { followShared } from './shared-stream.ts'
 
 const maxSamples = 5_400
 /** The server sends a message twice a second; a longer silence means that the connection is dead. */
@@ -154,13 +154,13 @@ export function connect(): void {
     heardMs = performance.now()
     isConnected.value = true
   }
-  listen(resolve('/api/live?brief=true'), {
-    snapshot(event) {
-      begin(JSON.parse(event.data))
+  followShared(resolve('/api/live?brief=true'), {
+    snapshot(data) {
+      begin(JSON.parse(data))
       heard()
     },
-    update(event) {
-      take(JSON.parse(event.data))
+    update(data) {
+      take(JSON.parse(data))
       heard()
     },
   })

@@ -15,7 +15,7 @@ export const recent = [
 ] as const
 /** Times are rounded to this, so that requests for one page ask for the same range. */
 const roundedMs = 30_000
-const month = 31 * 1_440 * minuteMs
+export const maxRangeMs = 31 * 1_440 * minuteMs
 
 export interface Range {
   /** Identifies the range, also while time passes. */
@@ -45,7 +45,7 @@ export const range = computed((): Range | null => {
     return { key: known.name, text: known.text, everyMs: roundedMs, bounds }
   }
   const [from, to] = [Date.parse(since), Date.parse(param('until'))]
-  if (!(from < to && to - from <= month)) return pageRange.value
+  if (!(from < to && to - from <= maxRangeMs)) return pageRange.value
   const isOneDay = new Date(from).toDateString() === new Date(to).toDateString()
   const end = isOneDay ? time(to).slice(0, 5) : short(to)
   const bounds = () => ({ from: String(from), to: String(to) })

@@ -41,7 +41,8 @@ const statesWithMembers = ['Stable', 'PreparingRebalance', 'CompletingRebalance'
 const concurrentCommits = 32
 
 const nameIsTaken =
-  'a topic with the same name exists, and records have been written to it. Fix: stop its producers, delete that topic, and undelete with --topic-id'
+  'a topic with the same name exists, and records have been written to it. Fix: stop its producers, delete that topic, and'
+const flagAdvice = { byId: 'undelete with --topic-id', partial: 'pass --partial' }
 
 export interface UndeletedTopic extends KeptTopic {
   /** Messages for the operator about side effects of the undelete, and about steps that remain to be done. */
@@ -51,6 +52,8 @@ export interface UndeletedTopic extends KeptTopic {
 export interface UndeleteOptions {
   /** Whether to restore the topic although no live broker has some of its partitions. */
   readonly isPartial?: boolean
+  /** Tells the user how to choose a topic by its id, and how to set `isPartial`. Default: the flags of the command. */
+  readonly advice?: typeof flagAdvice
 }
 
 /** Returns the reason why the topic cannot be undeleted now, or null if nothing prevents the undelete. */
@@ -67,7 +70,7 @@ async function obstacleWith(
   cluster: Cluster,
   kept: KeptTopic,
   namesake: TopicInfo | undefined,
-  { isPartial }: UndeleteOptions,
+  { isPartial, advice = flagAdvice }: UndeleteOptions,
 ): Promise<string | null> {
   const { partitions, isDeleting, absentBrokers, topicId } = kept
   const unsure = partitions.findIndex(({ awaited }) => awaited.length > 0)
@@ -75,14 +78,14 @@ async function obstacleWith(
     return `the live replicas of partition ${unsure} missed the deletion, and may lack records that brokers ${partitions[unsure]!.awaited} have. Fix: start those brokers, or drain them if they are lost`
   const lost = partitions.findIndex(({ isr }) => isr.length === 0)
   if (lost >= 0 && !isPartial)
-    return `no live broker has partition ${lost}. It was on brokers ${partitions[lost]!.formerIsr}, which are down, have purged it to free disk space, or failed before they created its log. Fix: start those brokers, or pass --partial to do without that partition’s records`
+    return `no live broker has partition ${lost}. It was on brokers ${partitions[lost]!.formerIsr}, which are down, have purged it to free disk space, or failed before they created its log. Fix: start those brokers, or ${advice.partial} to do without that partition’s records`
   if (namesake === undefined || namesake.topicId === topicId)
     return isDeleting ? unfinishedDeletion(absentBrokers) : null
   const down = namesake.partitions.flatMap(({ replicas }) => replicas).find(id => !cluster.brokers.has(id))
   if (down !== undefined)
     return `a topic with the same name exists, and has a replica on broker ${down}, which is down. Fix: start or drain that broker`
   const ends = await offsetsOf(cluster, partitionsOf([namesake]), 'latest')
-  return ends.some(({ offset }) => offset > 0) ? nameIsTaken : null
+  return ends.some(({ offset }) => offset > 0) ? `${nameIsTaken} ${advice.byId}` : null
 }
 
 function unfinishedDeletion(absentBrokers: readonly number[]): string {
@@ -267,7 +270,8 @@ class Undelete {
     await askAll(cluster, async id => {
       if (!(await cluster.connection(id)).versions.has(reserveTopicName.key)) return
       const answer = await cluster.broker(id, reserveTopicName, request)
-      if (answer.errorCode === errorCode.TOPIC_ALREADY_EXISTS) throw this.#refusal(nameIsTaken)
+      if (answer.errorCode === errorCode.TOPIC_ALREADY_EXISTS)
+        throw this.#refusal(`${nameIsTaken} ${(this.#options.advice ?? flagAdvice).byId}`)
       checked(answer, `Reserving the name ${request.name} on broker ${id}`)
     })
   }
@@ -458,7 +462,7 @@ class Undelete {
 
   #refusal(reason: string): KafkaError {
     return new KafkaError(`Cannot undelete topic ${this.#kept.name}: ${reason}`, {
-      isRetriable: reason !== nameIsTaken,
+      isRetriable: !reason.startsWith(nameIsTaken),
     })
   }
 }

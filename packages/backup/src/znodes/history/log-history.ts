@@ -50,6 +50,16 @@ export async function historyInLogs(
   throw new BackupError(`${dataDir} has no snapshot with complete logs after it. Fix: try another server`)
 }
 
+/** Returns the zxid of the last transaction in a server's logs, or 0 if it has none. */
+export async function lastZxidIn(disk: Disk, logDir: string): Promise<bigint> {
+  const folder = folderOf(logDir)
+  const newest = (await listFiles(disk, folder, 'log')).at(-1)
+  let lastZxid = 0n
+  if (newest !== undefined)
+    for await (const { header } of entriesFrom(disk, folder, newest.zxid)) lastZxid = header.zxid
+  return lastZxid
+}
+
 /**
  * Loads a snapshot. Snapshots are fuzzy, so the tree may already include any transaction up to the returned
  * `newestZxid`.

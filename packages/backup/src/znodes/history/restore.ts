@@ -4,7 +4,7 @@ import { paths } from '@vivarium/broker/metadata'
 import { parentOf } from '@vivarium/zookeeper-protocol'
 import { BackupError } from '../../backup-error.ts'
 import { kindOf } from '../kafka-znodes.ts'
-import { isWithin } from '../paths.ts'
+import { ifDenied, isWithin } from '../paths.ts'
 import { createZnodes, dataOf } from '../znode-creation.ts'
 import { isEphemeral, type LiveZnode, type SnapshotClient, savedOf } from '../znode-snapshot.ts'
 import { type Difference, differences, type History, iso, type Query, type Tree } from './history.ts'
@@ -33,10 +33,12 @@ export interface ZnodeRestore extends Pick<History, 'tree' | 'fromMs' | 'toMs'> 
 /** Finds the changes that return znodes to their state at `untilMs`. Changes nothing. */
 export async function planZnodeRestore(zk: SnapshotClient, request: RestoreRequest): Promise<ZnodeRestore> {
   const { root, untilMs, isRecursive, isExact, read, warn } = request
-  const isWanted = (znodePath: string) =>
-    (isRecursive ? isWithin(znodePath, root) : znodePath === root) && !isWithin(znodePath, '/zookeeper')
-  const query = { isWanted, untilMs, listsChanges: false, warn }
   await zk.sync()
+  const parents = await missingAncestors(zk, root)
+  const isWanted = (znodePath: string) =>
+    ((isRecursive ? isWithin(znodePath, root) : znodePath === root) || parents.includes(znodePath)) &&
+    !isWithin(znodePath, '/zookeeper')
+  const query = { isWanted, untilMs, listsChanges: false, warn }
   const zxidBeforeReading = zk.lastZxid
   const history = await read(query)
   const { tree, fromMs, toMs, covers, lastZxid } = history
@@ -52,6 +54,12 @@ export async function planZnodeRestore(zk: SnapshotClient, request: RestoreReque
   if (!isExact) undoUnfinishedDeletions(history, warn)
   if (root !== '/' && !tree.has(root))
     throw new BackupError(`The history has no znode ${root} at ${iso(toMs)}`)
+  for (const parent of parents)
+    warn(
+      tree.has(parent)
+        ? `${parent} no longer exists, so it is restored too, without its other children`
+        : `${parent} does not exist, so it is created without data`,
+    )
   const live = await zk.walk(root, znodePath => isWanted(znodePath) && covers(znodePath))
   // Never restore Kafka's own znodes. Some hold epochs and producer ids, which must not decrease. Restoring
   // Kafka's other znodes would not work either, because running brokers would not notice the change.
@@ -125,6 +133,17 @@ function undoUnfinishedDeletions(
  */
 function isRestorable(path: string, chroots: readonly string[]): boolean {
   return path !== '/' && chroots.every(chroot => kindOf(path, chroot) === 'application')
+}
+
+/** Returns the ancestors of a znode that do not exist, the highest first. */
+async function missingAncestors(zk: SnapshotClient, path: string): Promise<string[]> {
+  const missing: string[] = []
+  for (const ancestor of pathAndAncestors(path).drop(1)) {
+    // An ancestor that this client may not read exists.
+    if ((await zk.exists(ancestor).catch(error => ifDenied(error) ?? true)) !== null) break
+    missing.unshift(ancestor)
+  }
+  return missing
 }
 
 /** Yields a path and then its ancestors, without the root. */

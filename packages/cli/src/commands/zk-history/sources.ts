@@ -1,7 +1,12 @@
 import { join } from 'node:path'
 import type { Repository } from '@vivarium/backup/internal'
 import { isSaved, timeOfBackup } from '@vivarium/backup/internal'
-import { differences, type History, historyInLogs, type Query } from '@vivarium/backup/internal/znode-history'
+import {
+  differences,
+  type History,
+  historyInServers,
+  type Query,
+} from '@vivarium/backup/internal/znode-history'
 import { nodeDisk } from '@vivarium/platform/node'
 import { pathProblem } from '@vivarium/zookeeper-protocol'
 import { openRepository, placeOptions } from '../../backup/options.ts'
@@ -31,8 +36,23 @@ export async function readHistory(options: Options, query: Query): Promise<Histo
   if (sources.length > 1 || (sources.length === 0 && isRemote))
     throw new UsageError('Pass either --data-dir or --backup')
   if (options.has('backup')) return historyInBackups(await openRepository(options, query.warn), query)
-  const dataDir = options.filled('data-dir') ?? join(defaultDataDirectory, 'server-1')
-  return historyInLogs(nodeDisk, dataDir, options.filled('data-log-dir') ?? dataDir, query)
+  const dataDir = options.filled('data-dir')
+  const dataLogDir = options.filled('data-log-dir') ?? undefined
+  if (dataDir === null && dataLogDir === undefined)
+    return historyInServers(nodeDisk, await localServers(), query)
+  return historyInServers(
+    nodeDisk,
+    [{ dataDir: dataDir ?? join(defaultDataDirectory, 'server-1'), dataLogDir }],
+    query,
+  )
+}
+
+/** Always includes the first server, so that an error can name a directory. */
+async function localServers(): Promise<{ dataDir: string }[]> {
+  const found = ((await nodeDisk.list(defaultDataDirectory)) ?? []).filter(name => /^server-\d+$/.test(name))
+  return Array.from(new Set(['server-1', ...found.sort()]), name => ({
+    dataDir: join(defaultDataDirectory, name),
+  }))
 }
 
 async function historyInBackups(

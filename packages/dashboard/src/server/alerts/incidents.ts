@@ -2,6 +2,7 @@ import type { AlertRecord } from '@vivarium/monitor'
 import { episodeOf, factsOf, subjectsOf } from '@vivarium/monitor/internal'
 import type { Clock } from '@vivarium/platform'
 import { within } from '@vivarium/platform/internal/base'
+import { rankOf } from '../../api/important-events.ts'
 import type { Incident, IncidentStatus, TimelineEvent } from '../../api/incidents.ts'
 import { isRestricted } from '../../api/users.ts'
 import { alertEvents } from '../history/events.ts'
@@ -138,7 +139,7 @@ export class Incidents {
       Math.min(Math.abs(ts - startsAt), Math.abs(ts - (endsAt ?? 0)))
     const otherEvents = events
       .filter(event => !keyEvents.includes(event))
-      .sort((a, b) => distance(a) - distance(b))
+      .sort((a, b) => rankOf(a) - rankOf(b) || distance(a) - distance(b))
     const otherLogs = rankLogs(nearby, causes).filter(
       ({ ts, message }) => ts !== evidence?.ts || message !== evidence.message,
     )

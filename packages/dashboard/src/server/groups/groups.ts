@@ -4,6 +4,7 @@ import {
   type GroupPosition,
   groupLag,
   groupProgress,
+  type LogBounds,
   offsetsOf,
   partitionsOf,
   queueProgress,
@@ -12,7 +13,7 @@ import {
 import { errorCode } from '@vivarium/kafka-protocol'
 import { partitionKey, partitionName } from '@vivarium/kafka-protocol/internal'
 import type { GroupRecord } from '@vivarium/monitor'
-import { reportIfBug } from '@vivarium/platform/internal/base'
+import { ReadableOffsets } from '@vivarium/monitor/internal/client'
 import { groupStatuses, statusOf } from '../../api/group-status.ts'
 import type {
   GivenUpJobs,
@@ -29,7 +30,6 @@ import type {
 } from '../../api/groups.ts'
 import { isService } from '../../api/service-groups.ts'
 import { RequestError } from '../http.ts'
-import { readAt } from '../records/read-at.ts'
 import { readOffsetRanges } from '../records/read-offset-ranges.ts'
 import { boundsOf } from '../topics/partition-offsets.ts'
 import { DeadLetterSearch } from './dead-letter-search.ts'
@@ -40,6 +40,8 @@ import { topicLag, topicsOfGroup } from './topic-lag.ts'
 
 /** The maximum number of partitions for which the dashboard shows the time lag. */
 const maxDated = 20
+/** The number of partitions with the smallest lags that are examined too, because those may be only markers. */
+const maxSmallLags = 200
 /**
  * Fetching the offsets of all groups is slow. The result is therefore cached for ten times the duration of
  * the fetch, and for at least two seconds.
@@ -152,12 +154,11 @@ export class Groups {
     const places = partitionsOf(await this.#cluster.refresh(topicsReadBy(progress)))
     const bounds = await boundsOf(this.#cluster, places)
     const rows = groupLag(progress, places, bounds, this.#recordOf(id)?.presumed)
-    const oldest = await this.#oldest(
-      rows.flatMap(row => (row.lag ? { ...row, offset: row.position!, lag: row.lag } : [])),
-    )
+    const next = await this.#nextRecords(rows, bounds, group.type === 'share')
     const partitions = rows.map(({ isAssigned: _, isUnassigned: __, ...row }) => ({
       ...row,
-      oldestMs: oldest.get(partitionName(row)) ?? null,
+      oldestMs: null,
+      ...next.get(partitionKey(row)),
       end: bounds.ends.get(partitionKey(row)) ?? null,
       reader: readerOf(readers.get(partitionName(row)) ?? []),
     }))
@@ -338,20 +339,33 @@ export class Groups {
     }
   }
 
-  /** Times of the first unread records, for the partitions that are the furthest behind. */
-  async #oldest(waiting: (PartitionOffset & { lag: number })[]): Promise<Map<string, number>> {
-    const worst = waiting.sort((a, b) => b.lag - a.lag).slice(0, maxDated)
-    const times = new Map<string, number>()
-    // A record may have been deleted, and a leader may have failed: the time of such a partition is left out.
-    await Promise.all(
-      worst
-        .map(async place => {
-          const records = await readAt(this.#cluster, place, 1)
-          if (records.next()) times.set(partitionName(place), records.timestampMs)
-        })
-        .map(reading => reading.catch(reportIfBug)),
+  /**
+   * Finds the time of each partition's first unread record. Like the monitor, it takes the transaction markers and
+   * aborted records before that record off the lag, so that the page agrees with the alerts.
+   */
+  async #nextRecords(
+    rows: ReturnType<typeof groupLag>,
+    { starts, ends }: LogBounds,
+    isQueue: boolean,
+  ): Promise<Map<string, { lag: number; oldestMs: number | null }>> {
+    const waiting = rows
+      .filter(({ lag }) => lag)
+      .sort((a, b) => b.lag! - a.lag!)
+      .filter((_, index, { length }) => index < maxDated || (!isQueue && index >= length - maxSmallLags))
+      .map(({ topic, partition, position, lag }) => {
+        const key = partitionKey({ topic, partition })
+        const offset = Math.max(position!, starts.get(key)!)
+        return { topic, partition, offset, end: ends.get(key)!, lag: lag! }
+      })
+    const readable = new ReadableOffsets(this.#cluster)
+    await readable.examine(waiting)
+    return new Map(
+      waiting.map(place => {
+        const skipped = isQueue ? 0 : (readable.of(place) ?? place.offset) - place.offset
+        const found = { lag: Math.max(0, place.lag - skipped), oldestMs: readable.timestampOf(place) ?? null }
+        return [partitionKey(place), found]
+      }),
     )
-    return times
   }
 }
 

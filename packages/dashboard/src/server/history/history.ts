@@ -15,9 +15,10 @@ import { within } from '@vivarium/platform/internal/base'
 import type { ClusterEvent, PastCharts, PastGroup, TimeRange } from '../../api/history.ts'
 import { everybody, type User } from '../users/user.ts'
 import { visibleTo, withVisibleChanges } from '../users/visible-names.ts'
+import { isAnnounced } from './alert-changes.ts'
 import { stepOf } from './chart-points.ts'
 import { alertEvents, brokerEvents, serverEvents } from './events.ts'
-import { LogKinds, type Remembered } from './log-kinds.ts'
+import { type LogFilter, LogKinds, type Remembered } from './log-kinds.ts'
 import { NotableLogs } from './notable-logs.ts'
 import { ReadCache } from './read-cache.ts'
 import type { RecentHistory } from './recent-history.ts'
@@ -70,19 +71,23 @@ export class History {
     this.#isKafkaImpaired = isKafkaImpaired
   }
 
-  /** Returns the log entries in a time range, or the newest entries if `range.to` is 0. */
-  async logs(range: TimeRange): Promise<LogKinds> {
+  /**
+   * Returns the log entries in a time range, or the newest entries if `to` is 0. Of a range with many entries, only
+   * those that match the filter may be returned.
+   */
+  async logs(query: TimeRange & LogFilter): Promise<LogKinds> {
     const { logs, startedMs } = this.#recent
-    if (range.to === 0) return logs
-    const inMemory = logs.between(range)
+    if (query.to === 0) return logs
+    const inMemory = logs.between(query)
     const memorySinceMs = Math.max(startedMs, logs.droppedUntilMs)
-    // The page shows only the newest entries of a range. If the in-memory buffer is full and the range ends
-    // now, reading the topic would add nothing.
-    const hasNewest = logs.droppedUntilMs > 0 && range.to >= Date.now() - 1_000
-    if (range.from >= memorySinceMs || hasNewest) return new LogKinds(inMemory)
-    const older = { from: roundedDown(range.from, 10 * minuteMs), to: Math.min(range.to, memorySinceMs) }
-    const stored = await this.#unlessDown(this.#stored.logs(older), range)
-    return new LogKinds([...(stored?.between(range) ?? []), ...inMemory])
+    if (query.from >= memorySinceMs) return new LogKinds(inMemory)
+    const older = { from: roundedDown(query.from, 10 * minuteMs), to: Math.min(query.to, memorySinceMs) }
+    const stored = await this.#unlessDown(this.#stored.searchLogs(older, query), query)
+    const gaps = Object.entries(stored?.gaps ?? { unsearchedUntilMs: older.to })
+    return new LogKinds(
+      [...(stored?.between(query) ?? []), ...inMemory],
+      Object.fromEntries(gaps.filter(([, untilMs]) => untilMs >= query.from)),
+    )
   }
 
   /**
@@ -141,9 +146,7 @@ export class History {
 
   /** Alerts that began to fire or ended in that time, newest first. */
   async alerts(range: TimeRange): Promise<AlertRecord[]> {
-    return (await this.transitions(range))
-      .filter(({ state }) => state === 'firing' || state === 'resolved')
-      .reverse()
+    return (await this.transitions(range)).filter(isAnnounced).reverse()
   }
 
   brokers(range: TimeRange, options = { needsTraffic: false }): Promise<Samples<BrokersRecord>> {
@@ -175,7 +178,9 @@ export class History {
       before.set(record.server, record)
       return sample
     })
-    const throughput = brokers.slice(1).map((sample, index) => throughputOf(sample, brokers[index]!))
+    const throughput = brokers
+      .slice(1)
+      .flatMap((sample, index) => throughputOf(sample, brokers[index]!) ?? [])
     return {
       stepMs: servers.stepMs,
       samples: inRange(samples, range),

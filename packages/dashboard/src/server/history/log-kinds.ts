@@ -1,6 +1,6 @@
 import type { LogRecord } from '@vivarium/monitor'
 import type { TimeRange } from '../../api/history.ts'
-import type { EntryQuery, LogEntry, LogKind, LogPage, LogQuery } from '../../api/logs.ts'
+import type { EntryQuery, LogEntry, LogGaps, LogKind, LogPage, LogQuery } from '../../api/logs.ts'
 
 const remembered = 10_000
 const shownEntries = 300
@@ -10,7 +10,8 @@ const bars = 30
 const minuteMs = 60_000
 const ranks: Record<string, number> = { TRACE: 0, DEBUG: 1, INFO: 2, WARN: 3, ERROR: 4, FATAL: 5 }
 
-export type Remembered = LogEntry & { template: string; id: string }
+export type Remembered = LogEntry & { template: string }
+export type LogFilter = Pick<LogQuery, 'level' | 'search' | 'server'> & { template?: string }
 
 export function entryOf({
   ts,
@@ -31,19 +32,17 @@ export function entryOf({
 export class LogKinds {
   /** Entries up to this time may have been dropped to make room. */
   droppedUntilMs = 0
+  readonly gaps: LogGaps
   #byId = new Map<string, Remembered>()
   #sorted: Remembered[] | null = null
 
-  constructor(entries: readonly Remembered[] = []) {
+  constructor(entries: readonly Remembered[] = [], gaps: LogGaps = {}) {
+    this.gaps = gaps
     for (const entry of entries) this.#byId.set(entry.id, entry)
   }
 
   has(id: string): boolean {
     return this.#byId.has(id)
-  }
-
-  add(record: LogRecord): void {
-    this.keep(entryOf(record))
   }
 
   /**
@@ -78,7 +77,13 @@ export class LogKinds {
     const kinds = Array.from(byKind.values(), alike => kindOf(alike, lastMs, barMs))
       .sort((a, b) => (ranks[b.level] ?? 5) - (ranks[a.level] ?? 5) || b.lastMs - a.lastMs)
       .slice(0, query.count ?? shownKinds)
-    return { entries: this.#entries.length, sinceMs: this.#entries[0]?.ts ?? null, kinds, found: byKind.size }
+    return {
+      entries: matching.length,
+      sinceMs: this.#entries[0]?.ts ?? null,
+      kinds,
+      found: byKind.size,
+      ...this.gaps,
+    }
   }
 
   /** Single entries, newest first. */
@@ -90,9 +95,10 @@ export class LogKinds {
       index--
     ) {
       const entry = this.#entries[index]!
-      if (query.template !== '' && entry.template !== query.template) continue
+      // A list with holes would look whole.
+      if (entry.ts < (this.gaps.thinnedUntilMs ?? 0)) break
       if (!matches(entry, query)) continue
-      const { template: _, id: _id, ...shown } = entry
+      const { template: _, ...shown } = entry
       found.push(shown)
     }
     return found
@@ -117,9 +123,12 @@ function kindOf(alike: readonly Remembered[], endMs: number, barMs: number): Log
   return { template, level, class: name, message, servers, count, firstMs, lastMs, perMinute, reason }
 }
 
-function matches(entry: Remembered, { level, search, server }: LogQuery): boolean {
+export function matches(entry: Remembered, { level, search, server, template = '' }: LogFilter): boolean {
+  if (template !== '' && entry.template !== template) return false
   if ((ranks[entry.level] ?? 5) < ranks[level]!) return false
   if (server !== '' && entry.server !== server) return false
   const wanted = search.trim().toLowerCase()
-  return wanted === '' || `${entry.class} ${entry.message}`.toLowerCase().includes(wanted)
+  return (
+    wanted === '' || `${entry.class} ${entry.message} ${entry.stack ?? ''}`.toLowerCase().includes(wanted)
+  )
 }

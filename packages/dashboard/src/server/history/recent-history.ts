@@ -10,7 +10,10 @@ const maxTransitions = 2_000
  * The metrics that charts and events need. The hundreds of other metrics in a sample are dropped to save
  * memory.
  */
-const keptValues = ['uptime', 'packets_received', 'cnt_latency', 'sum_latency', 'num_alive_connections']
+const keptValues = [
+  ...['uptime', 'packets_received', 'num_alive_connections'],
+  ...['cnt_latency', 'sum_latency', 'cnt_fsynctime', 'sum_fsynctime'],
+]
 /** Per-topic traffic takes a lot of memory, so only this many of the newest samples keep it. */
 const maxWithTraffic = 150
 

@@ -30,10 +30,16 @@ export function sampleOf(record: MetricsRecord, before: MetricsRecord | null): S
   }
 }
 
-/** The number of written records falls when the monitor restarts. */
-export function throughputOf(record: BrokersRecord, before: BrokersRecord): ThroughputSample {
+/** Returns null if the rate is unknown, because the samples have different counters. */
+export function throughputOf(record: BrokersRecord, before: BrokersRecord): ThroughputSample | null {
+  if (!haveSameCounters(record, before)) return null
   const written = Math.max(0, record.written - before.written)
   return { ts: record.ts, recordsPerSecond: (written * 1000) / (record.ts - before.ts) }
+}
+
+/** Whether the counters of written records can be compared. A monitor begins new ones when it starts. */
+export function haveSameCounters(record?: BrokersRecord, before?: BrokersRecord): boolean {
+  return record?.writtenSinceMs === before?.writtenSinceMs
 }
 
 /**

@@ -1,6 +1,7 @@
 import type { BrokerStatus, BrokersRecord } from '@vivarium/monitor'
 import type { BrokerSeries, BusyTopic, ClusterSeries, TopicSeries } from '../../api/metrics.ts'
 import { isGap } from './chart-points.ts'
+import { haveSameCounters } from './samples.ts'
 
 // Turns the monitor's samples of the brokers, oldest first, into the lines of charts. Pure.
 
@@ -22,7 +23,9 @@ export function clusterSeries(
     ...(availability && { availability }),
     times: steps.map(({ ts }) => ts),
     values: {
-      recordsIn: steps.map(({ now, before, seconds }) => rate(now?.written, before?.written, seconds)),
+      recordsIn: steps.map(({ now, before, seconds }) =>
+        haveSameCounters(now, before) ? rate(now?.written, before?.written, seconds) : null,
+      ),
       lag: steps.map(({ now }) => now?.lag ?? null),
       unknownLag: steps.map(({ now }) => (now?.lag === undefined ? null : (now.unknownLag ?? 0))),
       offline: steps.map(({ now }) => now?.offline?.count ?? null),
@@ -89,7 +92,8 @@ function brokerValues(steps: readonly Step[], id: number): BrokerSeries['values'
   return {
     recordsIn: counter('recordsIn').map((exact, at) => {
       const { now, before, seconds } = steps[at]!
-      return exact ?? rate(statusIn(now)?.written, statusIn(before)?.written, seconds)
+      if (exact !== null || !haveSameCounters(now, before)) return exact
+      return rate(statusIn(now)?.written, statusIn(before)?.written, seconds)
     }),
     bytesIn: counter('bytesIn'),
     bytesOut: counter('bytesOut'),

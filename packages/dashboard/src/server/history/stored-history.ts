@@ -6,9 +6,11 @@ import type { PastGroup, TimeRange } from '../../api/history.ts'
 import { maxAlertChangesInRange } from '../../api/limits.ts'
 import { RequestError } from '../http.ts'
 import { readAt } from '../records/read-at.ts'
-import { readOffsetRanges } from '../records/read-offset-ranges.ts'
+import { type OffsetRange, readOffsetRanges } from '../records/read-offset-ranges.ts'
+import { importantChanges, isAnnounced } from './alert-changes.ts'
 import { isGap, pointsOf, stepOf } from './chart-points.ts'
-import { LogKinds } from './log-kinds.ts'
+import { entryOf, type LogFilter, LogKinds, matches, type Remembered } from './log-kinds.ts'
+import { LogSelection } from './log-selection.ts'
 import { ReadCache } from './read-cache.ts'
 
 /**
@@ -24,8 +26,11 @@ const readBytes = 64 * 1024
  * The maximum number of fetches in the search for one group's sample. This is enough for a thousand groups.
  */
 const maxReads = 10
-/** Newest entries of each topic that are read for a range of time. */
-const maxEntries = 10_000
+const logTopics = ['zookeeper-logs', 'kafka-logs']
+const offsetsPerStep = 10_000
+/** How long a user's search reads a topic, and how long the evidence for an incident is looked for. */
+const searchMs = 8_000
+const glanceMs = 1_000
 const readTimeoutMs = 30_000
 /**
  * The monitor is assumed to publish a log entry within this time. The delay is longer only if the monitor was
@@ -33,7 +38,7 @@ const readTimeoutMs = 30_000
  */
 const publishedWithinMs = 10 * 60_000
 /** Ranges whose log entries stay in memory, so that a search in them is fast. */
-const rememberedRanges = 4
+const rememberedRanges = 8
 /** The maximum number of cached charts, and of cached points per chart. */
 const rememberedCharts = 32
 const rememberedPoints = 400
@@ -191,9 +196,24 @@ export class StoredHistory {
     }
   }
 
-  /** Returns the alert transitions in a time range. The result may contain duplicates. */
-  transitions(range: TimeRange): Promise<AlertRecord[]> {
-    return this.#between<AlertRecord>('alerts-history', range, maxAlertChangesInRange)
+  /**
+   * Returns the alert transitions in a time range, or the most important ones if there are too many. The result may
+   * contain duplicates.
+   */
+  async transitions(range: TimeRange): Promise<AlertRecord[]> {
+    const deadlineMs = performance.now() + searchMs
+    let [announced, others]: [AlertRecord[], AlertRecord[]] = [[], []]
+    for (const offsets of await this.#offsetsBetween('alerts-history', range))
+      for await (const { values } of this.#backwards<AlertRecord>(offsets)) {
+        // Conditions that never fire must not displace the alerts.
+        announced = importantChanges([...announced, ...values.filter(isAnnounced)], maxAlertChangesInRange)
+        others = importantChanges(
+          [...others, ...values.filter(alert => !isAnnounced(alert))],
+          maxAlertChangesInRange,
+        )
+        if (performance.now() > deadlineMs) break
+      }
+    return [...others.reverse(), ...announced.reverse()]
   }
 
   /** Returns a sample of each server for every chart point, including an extra point before the range. */
@@ -214,27 +234,54 @@ export class StoredHistory {
     })
   }
 
-  /** Returns the log entries in a time range, or only the newest entries if there are too many. */
-  logs({ from, to }: TimeRange): Promise<LogKinds> {
-    return this.#logs.get(`${from} ${to}`, () => this.#readLogs({ from, to }))
+  /** Returns the log entries in a time range. If there are too many, the result names its gaps. */
+  logs(range: TimeRange): Promise<LogKinds> {
+    return this.#cachedLogs(range, null, glanceMs)
   }
 
-  async #readLogs({ from, to }: TimeRange): Promise<LogKinds> {
+  /** Like `logs`, but reads further back for the entries that match a filter. The result may include others. */
+  async searchLogs(range: TimeRange, { level, search, server, template = '' }: LogFilter): Promise<LogKinds> {
+    const newest = await this.#cachedLogs(range, null, 0)
+    if (Object.keys(newest.gaps).length === 0) return newest
+    return this.#cachedLogs(range, { level, search, server, template }, searchMs)
+  }
+
+  #cachedLogs({ from, to }: TimeRange, filter: LogFilter | null, limitMs: number): Promise<LogKinds> {
+    const key = JSON.stringify([from, to, filter, limitMs])
+    return this.#logs.get(key, () => this.#readLogs({ from, to }, filter, performance.now() + limitMs))
+  }
+
+  async #readLogs({ from, to }: TimeRange, filter: LogFilter | null, deadlineMs: number): Promise<LogKinds> {
+    const isWanted = (entry: Remembered) =>
+      entry.ts >= from && entry.ts <= to && (filter === null || matches(entry, filter))
+    const search = async (range: OffsetRange) => {
+      const selection = new LogSelection()
+      let unsearchedUntilMs = 0
+      for await (const { values, isLast } of this.#backwards<LogRecord>(range)) {
+        for (const entry of values.map(entryOf)) if (isWanted(entry)) selection.add(entry)
+        if (isLast || (!selection.isFull && performance.now() < deadlineMs)) continue
+        unsearchedUntilMs = values.at(-1)?.ts ?? to
+        break
+      }
+      return { selection, unsearchedUntilMs }
+    }
     // Read the range and the time after it separately, so that a flood of later entries does not displace the
     // requested entries.
-    const ranges = [
-      { from, to },
-      { from: to + 1, to: to + publishedWithinMs },
-    ]
-    const found = await Promise.all(
-      ['zookeeper-logs', 'kafka-logs'].flatMap(topic =>
-        ranges.map(part => this.#between<LogRecord>(topic, part, maxEntries)),
-      ),
+    const searchAll = async (written: TimeRange) => {
+      const ranges = await Promise.all(logTopics.map(topic => this.#offsetsBetween(topic, written)))
+      return Promise.all(ranges.flat().map(search))
+    }
+    const [inTime, late] = await Promise.all([
+      searchAll({ from, to }),
+      searchAll({ from: to + 1, to: to + publishedWithinMs }),
+    ])
+    const selections = [...inTime, ...late].map(({ selection }) => selection)
+    const unsearchedUntilMs = Math.max(0, ...inTime.map(found => found.unsearchedUntilMs))
+    const thinnedUntilMs = Math.max(0, ...selections.map(selection => selection.thinnedUntilMs))
+    return new LogKinds(
+      selections.flatMap(({ entries }) => entries.toReversed()),
+      { ...(unsearchedUntilMs > 0 && { unsearchedUntilMs }), ...(thinnedUntilMs > 0 && { thinnedUntilMs }) },
     )
-    const logs = new LogKinds()
-    const entries = found.flat().filter(({ ts }) => ts >= from && ts <= to)
-    for (const entry of entries.sort((a, b) => a.ts - b.ts).slice(-maxEntries)) logs.add(entry)
-    return logs
   }
 
   /** The offset of the first record since each time, for times in which anything was written. */
@@ -249,24 +296,31 @@ export class StoredHistory {
     return starts.filter(({ offset }, index) => offset !== starts[index + 1]?.offset)
   }
 
-  /** The records that were written to a topic in that time; the newest `limit` of each partition. */
-  async #between<T>(topic: string, { from, to }: TimeRange, limit: number): Promise<T[]> {
+  /** The offsets of the records that were written to a topic in that time. */
+  async #offsetsBetween(topic: string, { from, to }: TimeRange): Promise<OffsetRange[]> {
     const partitions = await this.#partitions(topic)
     const [starts, ends] = [
       await offsetsOf(this.#cluster, partitions, from),
       await offsetsOf(this.#cluster, partitions, to + 1),
     ]
-    const ranges = ends.map(({ partition, offset: end }) => {
-      const start = starts.find(position => position.partition === partition)!.offset
-      return { topic, partition, offset: Math.max(start, end - limit), end }
+    return ends.map(({ partition, offset: end }) => {
+      const { offset } = starts.find(position => position.partition === partition)!
+      return { topic, partition, offset, end }
     })
-    const found: T[] = []
-    const signal = AbortSignal.timeout(readTimeoutMs)
-    for await (const fetched of readOffsetRanges(this.#cluster, ranges, signal))
-      for (const value of valuesIn<T>(fetched.records)) found.push(value)
-    if (signal.aborted)
-      throw new RequestError(502, `${topic} could not be read within ${readTimeoutMs / 1000} s`)
-    return found
+  }
+
+  /** Yields the values of a range in steps, the newest first. */
+  async *#backwards<T>(range: OffsetRange): AsyncGenerator<{ values: T[]; isLast: boolean }> {
+    for (let { end } = range; end > range.offset; end -= offsetsPerStep) {
+      const offset = Math.max(range.offset, end - offsetsPerStep)
+      const values: T[] = []
+      const signal = AbortSignal.timeout(readTimeoutMs)
+      for await (const { records } of readOffsetRanges(this.#cluster, [{ ...range, offset, end }], signal))
+        for (const value of valuesIn<T>(records)) if (records.offset < end) values.push(value)
+      if (signal.aborted)
+        throw new RequestError(502, `${range.topic} could not be read within ${readTimeoutMs / 1000} s`)
+      yield { values: values.reverse(), isLast: offset === range.offset }
+    }
   }
 
   async #partitions(topic: string): Promise<TopicPartition[]> {

@@ -19,6 +19,7 @@ import type {
   Update,
 } from '../../api/live.ts'
 import type { Answer } from '../brokers/broker-watch.ts'
+import { importantChanges, isAnnounced } from '../history/alert-changes.ts'
 import { sampleOf, thinned, throughputOf } from '../history/samples.ts'
 
 /** Half an hour of samples of three servers, one per second. */
@@ -177,6 +178,7 @@ export class LiveState {
     this.#changed.add('brokers')
     if (before === null || record.ts <= before.ts) return
     const sample = throughputOf(record, before)
+    if (sample === null) return
     this.#throughput = [...this.#throughput.slice(1 - maxThroughput), sample]
     this.#newThroughput.push(sample)
   }
@@ -244,9 +246,9 @@ export class LiveState {
 
   /** Leaves out conditions that never became an alert. */
   addHistory(alert: AlertRecord): void {
-    if (alert.state !== 'firing' && alert.state !== 'resolved') return
+    if (!isAnnounced(alert)) return
     if (this.#history.some(known => known.id === alert.id)) return
-    this.#history = [alert, ...this.#history].sort((a, b) => b.ts - a.ts).slice(0, maxRecentAlertChanges)
+    this.#history = importantChanges([alert, ...this.#history], maxRecentAlertChanges)
     this.#changed.add('history')
   }
 

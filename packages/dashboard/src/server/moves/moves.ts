@@ -27,7 +27,7 @@ import { readable } from '../brokers/broker-pings.ts'
 import { RequestError } from '../http.ts'
 import { offsetsByKey } from '../topics/partition-offsets.ts'
 import { manyTopics } from '../topics/topics.ts'
-import { type PartitionLoad, planBalance, planEmptying, planOf } from './plan.ts'
+import { type PartitionLoad, planBalance, planEmptying, planOf, withDrained } from './plan.ts'
 import { cancelRebalance, rebalanceStatus } from './rebalancer.ts'
 import type { ThrottleFile } from './throttle-file.ts'
 
@@ -98,15 +98,15 @@ export class Moves {
       return planOf(planner, partitions, targets)
     }
     const topics = await this.#cluster.refresh(null)
-    const { targets, sizes } = await surveyBrokers(this.#cluster)
+    const { targets, drained, sizes } = await surveyBrokers(this.#cluster)
     const hasTraffic = goal === 'traffic' || topics.length <= this.#manyTopics
     const partitions = await this.#measure(topics, sizes, hasTraffic)
-    if (goal !== 'empty') return planBalance(partitions, targets, goal)
+    if (goal !== 'empty') return withDrained(planBalance(partitions, targets, goal), partitions, drained)
     const isKnown = partitions.some(({ replicas }) => replicas.includes(broker!))
     const drain = await this.#drainState(broker!)
     if (!isKnown && !drain.isDrained && !this.#cluster.brokers.has(broker!))
       throw new RequestError(404, `there is no broker ${broker}: it is not running and has no replicas`)
-    return { ...planEmptying(partitions, targets, broker!), drain }
+    return { ...withDrained(planEmptying(partitions, targets, broker!), partitions, drained), drain }
   }
 
   async #drainState(broker: number): Promise<DrainState> {

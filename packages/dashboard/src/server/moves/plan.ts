@@ -39,3 +39,9 @@ export function planOf({ moves: all }: Planner, partitions: Partitions, brokers:
   const ids = brokers.map(({ id }) => id)
   return { moves, hasMore: all.length > maxMoves, brokers: effectOf(moves, partitions, ids) }
 }
+
+/** Adds the drained brokers, which are no targets of the plan, so that the plan still shows the whole cluster. */
+export function withDrained(plan: MovePlan, partitions: Partitions, drained: readonly number[]): MovePlan {
+  const brokers = [...plan.brokers, ...effectOf(plan.moves, partitions, drained)]
+  return { ...plan, brokers: brokers.sort((a, b) => a.id - b.id), drained: [...drained] }
+}

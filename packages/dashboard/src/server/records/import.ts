@@ -1,5 +1,5 @@
 import type { ConfigEntry, OutgoingRecord, TopicInfo } from '@vivarium/kafka-client'
-import { reportIfBug } from '@vivarium/platform/internal/base'
+import { reportIfBug, tryParseJson } from '@vivarium/platform/internal/base'
 import { type Schemas, subjectsOf } from '@vivarium/registry/internal/codecs'
 import type { Content, ImportQuery } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
@@ -27,6 +27,7 @@ export class Import {
   readonly #schemas: Schemas | null
   readonly #formats: Formats
   readonly #encoders = new Map<Part, (json: string) => Buffer>()
+  readonly #recognizers = new Map<Part, (bytes: Buffer) => boolean>()
   /** The parts for which the topic has a schema; null until a record needs to know. */
   #partsWithSchema: readonly Part[] | null = null
   /** All records before this line have been sent. */
@@ -94,12 +95,14 @@ export class Import {
         transfer.skip(record.transaction)
         continue
       }
-      if (!record.isExport) {
-        this.#partsWithSchema ??= await this.#findPartsWithSchema()
-        for (const part of this.#partsWithSchema) {
-          record[part] = toEncode(record, part)
-          if (!notices.has(part)) notify(part, `Each ${part} is encoded with the topic's latest schema.`)
-        }
+      this.#partsWithSchema ??=
+        this.#query.withoutSchema === 'true'
+          ? []
+          : await partsWithSchema(this.#schemas, this.#topic.name, 'import without a schema')
+      for (const part of this.#partsWithSchema) {
+        if (record[part] === null || (await this.#hasTopicSchema(record, part))) continue
+        record[part] = atLine(record.line, () => toEncode(record, part))
+        if (!notices.has(part)) notify(part, `Each ${part} is encoded with the topic's latest schema.`)
       }
       for (const part of parts) if (record[part]?.schema !== undefined) await this.#loadSchema(record, part)
       const outgoing = atLine(record.line, () => this.#convert(record))
@@ -113,18 +116,14 @@ export class Import {
     if (batch.length > 0) await flush()
   }
 
-  /** Plain text in a topic with a schema would stop its consumers, so a silent registry stops the import. */
-  async #findPartsWithSchema(): Promise<Part[]> {
-    if (this.#schemas === null || this.#query.withoutSchema === 'true') return []
-    const { name } = this.#topic
-    const found = await this.#schemas.of(name).catch((error: Error) => {
-      reportIfBug(error)
-      throw new RequestError(
-        502,
-        `It is unknown whether ${name} has a schema: ${error.message}. Try again later, or import without a schema`,
-      )
-    })
-    return parts.filter(part => found[part] !== null)
+  /** Whether an export has the bytes of a key or value, and these have a version of this topic's schema. */
+  async #hasTopicSchema(record: FileRecord, part: Part): Promise<boolean> {
+    const content = record[part]!
+    const stored = content.raw ?? ('base64' in content ? content.base64 : undefined)
+    if (stored === undefined) return false
+    if (!this.#recognizers.has(part))
+      this.#recognizers.set(part, await this.#schemas!.recognizerOf(subjectsOf(this.#topic.name)[part]))
+    return this.#recognizers.get(part)!(atLine(record.line, () => fromBase64(stored)))
   }
 
   async #loadSchema(record: FileRecord, part: Part): Promise<void> {
@@ -195,14 +194,39 @@ export class Import {
   }
 }
 
+/**
+ * Returns the parts for which a topic has a schema. Plain text in such a topic would stop its consumers, so a silent
+ * registry is an error. `otherwise` tells the user how to decline the schema.
+ */
+export async function partsWithSchema(
+  schemas: Schemas | null,
+  topic: string,
+  otherwise: string,
+): Promise<Part[]> {
+  if (schemas === null) return []
+  const found = await schemas.of(topic).catch((error: Error) => {
+    reportIfBug(error)
+    throw new RequestError(
+      502,
+      `It is unknown whether ${topic} has a schema: ${error.message}. Try again later, or ${otherwise}`,
+    )
+  })
+  return parts.filter(part => found[part] !== null)
+}
+
 /** Marks the text of a key or value as JSON that needs the topic's schema. */
-function toEncode(record: FileRecord, part: Part): Content | null {
-  const content = record[part]
-  if (content === null || !('text' in content)) return content
-  return {
-    text: record.parsed === undefined ? content.text : JSON.stringify(record.parsed[part]),
-    schema: '',
-  }
+function toEncode(record: FileRecord, part: Part): Content {
+  const content = record[part]!
+  if (content.cut !== undefined) return content
+  if (!('text' in content))
+    throw new Error(
+      `the ${part} is binary, and lacks the topic's schema. To store it as it is, import without a schema`,
+    )
+  if (record.parsed !== undefined && !record.isExport)
+    return { text: JSON.stringify(record.parsed[part]), schema: '' }
+  // An export does not put quotes around a plain string, such as a key.
+  const isString = record.isExport && tryParseJson(content.text) === undefined
+  return { text: isString ? JSON.stringify(content.text) : content.text, schema: '' }
 }
 
 function noticeAbout(ignored: ReadonlySet<string>, as: ImportQuery['as']): string {

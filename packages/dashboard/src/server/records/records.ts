@@ -15,7 +15,8 @@ import { RequestError } from '../http.ts'
 import type { MaskRule } from '../users/masks.ts'
 import { Browse } from './browse.ts'
 import { Formats } from './formats.ts'
-import { fromBase64 } from './import.ts'
+import { fromBase64, partsWithSchema } from './import.ts'
+import { PolledScans } from './polled-scans.ts'
 import { rangesOf } from './ranges.ts'
 import type { ScannedRecord } from './record.ts'
 import { Scan } from './scan.ts'
@@ -38,6 +39,7 @@ export class Records {
   /** null without a schema registry. */
   readonly schemas: Schemas | null
   readonly formats: Formats
+  readonly polled: PolledScans = new PolledScans()
   readonly #producer: Producer
 
   constructor(cluster: Cluster, schemas: Schemas | null = null, formats: Formats = new Formats()) {
@@ -119,12 +121,15 @@ export class Records {
     const count = (await this.cluster.topic(topic)).partitions.length
     if (partition !== undefined && partition >= count)
       throw new RequestError(400, `partition: ${topic} has ${count} partitions, from 0 on`)
+    const withSchema =
+      record.withSchema ??
+      (encoding === 'base64' ? [] : await partsWithSchema(this.schemas, topic, 'set withSchema to []'))
     const bytes = (text: string | null) =>
       text === null ? null : encoding === 'base64' ? fromBase64(text) : Buffer.from(text)
     const encoded = async (part: 'key' | 'value') => {
       const text = record[part]
       try {
-        if (text === null || !record.withSchema.includes(part)) return bytes(text)
+        if (text === null || !withSchema.includes(part)) return bytes(text)
         if (this.schemas === null) throw new Error('the dashboard has no schema registry')
         return await this.schemas.write(subjectsOf(topic)[part], text)
       } catch (error) {
@@ -148,6 +153,7 @@ export class Records {
   }
 
   close(): void {
+    this.polled.close()
     this.#producer.stop()
   }
 }

@@ -6,6 +6,8 @@ import type { Records } from '../records/records.ts'
 import type { Requester, Transfers } from '../records/transfers.ts'
 import { isOpenTo, may, visitOf } from '../users/permissions.ts'
 
+const lineHeaders = { 'content-type': 'application/x-ndjson', 'cache-control': 'no-store' }
+
 export function recordRoutes(records: Records, transfers: Transfers) {
   return new Hono()
     .get(
@@ -20,6 +22,11 @@ export function recordRoutes(records: Records, transfers: Transfers) {
           return fileOf(c, 'jsonl', () =>
             transfers.export(requesterOf(c), { ...wanted, as: 'jsonl' }, () => disconnect(c)),
           )
+        if (wanted.isPolled === 'true' && !isFile) {
+          const requester = requesterOf(c)
+          const read = (signal: AbortSignal) => records.browse(name, wanted, requester, signal)
+          return c.body(await records.polled.start(requester, read, visitOf(c).onRevoked), 200, lineHeaders)
+        }
         const stopping = new AbortController()
         const events = records.browse(name, wanted, requesterOf(c), stopping.signal)
         if (isFile) return fileOf(c, 'jsonl', async () => recordLines(events, stopping))
@@ -30,6 +37,9 @@ export function recordRoutes(records: Records, transfers: Transfers) {
           for await (const event of events) await out.write(`${JSON.stringify(event)}\n`)
         })
       },
+    )
+    .get('/:name/scans/:scan', may('read', 'read records of {topic:name}'), c =>
+      c.body(records.polled.poll(c.req.param('scan'), requesterOf(c)), 200, lineHeaders),
     )
     .get(
       '/:name/messages/:partition/:offset',

@@ -52,7 +52,7 @@ export function deletedTopicRoutes(topics: Topics) {
       may('administer', 'undelete topic {topic:name}'),
       body(topicToUndelete),
       async c => {
-        const notices = await topics.undelete(c.req.param('name'), c.req.valid('json').topicId)
+        const notices = await topics.undelete(c.req.param('name'), c.req.valid('json'))
         return c.json({ ...done, notices })
       },
     )

@@ -60,6 +60,9 @@ export function znodeRoutes(
     .get('/owner', may('administer', 'see znode {path}', quietly), query(znodePlace), async c =>
       c.json({ owner: await znodes.ownerOf(c.req.valid('query').path, activity) }),
     )
+    .get('/revision', may('administer', 'see znode {path}', quietly), query(znodePlace), async c =>
+      c.json({ revision: await znodes.revisionOf(c.req.valid('query').path) }),
+    )
     .get('/count', may('administer', 'see znode {path}', quietly), query(znodePlace), async c =>
       c.json({ count: await znodes.countBelow(c.req.valid('query').path) }),
     )

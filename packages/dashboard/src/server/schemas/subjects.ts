@@ -4,11 +4,12 @@ import { RegistryRefusal, summarizeSubjects } from '@vivarium/kafka-client/inter
 import { parseLossless } from '@vivarium/platform/internal/base'
 import { InvalidSchemaError, type ParsedSchema, type SchemaType } from '@vivarium/registry/compatibility'
 import { parseLeniently } from '@vivarium/registry/internal'
-import { referencesOf } from '@vivarium/registry/internal/codecs'
+import { misreadingsBetween, referencesOf } from '@vivarium/registry/internal/codecs'
 import type {
   SchemaConflict,
   SchemaDraft,
   SchemaVerdict,
+  SchemaVersion,
   SubjectDetails,
   SubjectPage,
   SubjectQuery,
@@ -58,14 +59,7 @@ export class Subjects {
       this.#versions(subject),
       this.#client.versions(subject),
     ])
-    const shown = versions.map(({ version = 0, id, schemaType: type = 'AVRO', schema, references = [] }) => ({
-      version,
-      id,
-      type,
-      text: type === 'PROTOBUF' ? schema : JSON.stringify(parseLossless(schema), null, 2),
-      references: references.map(({ name, subject, version }) => ({ name, subject, version })),
-    }))
-    return { subject, level, versions: shown, total: numbers?.length ?? 0 }
+    return { subject, level, versions: versions.map(viewOf), total: numbers?.length ?? 0 }
   }
 
   /** Returns the newest `count` versions, in descending order. */
@@ -100,7 +94,7 @@ export class Subjects {
         const before = await this.#parse(earlier)
         if (before.type !== schema.type) {
           const reason = `it is of the type ${before.type}`
-          return { version: earlier.version!, newReader: [reason], oldReader: [reason] }
+          return { version: earlier.version!, newReader: [reason], oldReader: [reason], misreadings: [] }
         }
         const reasons = (reader: ParsedSchema, writer: ParsedSchema) =>
           reader.whyUnreadable(writer).map(({ description }) => description)
@@ -108,13 +102,19 @@ export class Subjects {
           version: earlier.version!,
           newReader: reasons(schema, before),
           oldReader: reasons(before, schema),
+          misreadings: await misreadingsBetween(this.#client, earlier, given),
         }
       }),
     )
+    const [latest] = versions
     return {
       refusals: [...refusals],
-      conflicts: conflicts.filter(({ newReader, oldReader }) => newReader.length + oldReader.length > 0),
+      conflicts: conflicts.filter(
+        ({ newReader, oldReader, misreadings }) =>
+          newReader.length + oldReader.length + misreadings.length > 0,
+      ),
       groups: readers.map(({ id }) => id).sort(),
+      ...(latest !== undefined && isOutdated(draft, latest) && { newer: viewOf(latest) }),
       ...(problems.length > 0 && { problems }),
     }
   }
@@ -122,6 +122,13 @@ export class Subjects {
   /** A registry answers a schema that the subject has already with its old id, and adds no version. */
   async register(subject: string, draft: SchemaDraft): Promise<{ id: number; isUnchanged?: true }> {
     const before = await this.#client.version(subject, 'latest')
+    if (before !== null && isOutdated(draft, before))
+      throw new RequestError(
+        409,
+        draft.basedOn === 0
+          ? `${subject} already exists. To add a version, open it and choose Change schema.`
+          : `Nothing was registered, because somebody else has registered version ${before.version} meanwhile.`,
+      )
     const id = await this.#client.register(subject, asStored(draft)).catch(explainRefusal)
     if (before === null) return { id }
     if (before.id === id) return { id, isUnchanged: true }
@@ -154,6 +161,26 @@ export class Subjects {
         throw new RequestError(400, `This is no valid schema: ${error.message}`)
       throw error
     }
+  }
+}
+
+function isOutdated({ basedOn }: SchemaDraft, latest: StoredSchema): boolean {
+  return basedOn !== undefined && basedOn !== latest.version
+}
+
+function viewOf({
+  version = 0,
+  id,
+  schemaType: type = 'AVRO',
+  schema,
+  references = [],
+}: StoredSchema): SchemaVersion {
+  return {
+    version,
+    id,
+    type,
+    text: type === 'PROTOBUF' ? schema : JSON.stringify(parseLossless(schema), null, 2),
+    references: references.map(({ name, subject, version }) => ({ name, subject, version })),
   }
 }
 

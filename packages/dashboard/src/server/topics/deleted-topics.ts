@@ -1,9 +1,10 @@
 import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { listKept, obstacleToUndelete, undelete } from '@vivarium/kafka-client/internal'
-import type { DeletedTopics } from '../../api/topics.ts'
+import type { DeletedTopics, TopicToUndelete } from '../../api/topics.ts'
 import { RequestError } from '../http.ts'
 
 const maxListed = 200
+const advice = { byId: 'undelete the older one of the two', partial: 'allow lost partitions' }
 
 /** Lists the deleted topics that the brokers still keep. `isOpen` tells which topics may be shown. */
 export async function listDeletedTopics(
@@ -33,11 +34,15 @@ export async function listDeletedTopics(
  * Restores a topic, and returns notices about side effects. The user's permissions are checked for `name`, so
  * this function rejects a `topicId` that belongs to a topic with a different name.
  */
-export async function undeleteTopic(cluster: Cluster, name: string, topicId: string): Promise<string[]> {
+export async function undeleteTopic(
+  cluster: Cluster,
+  name: string,
+  { topicId, isPartial }: TopicToUndelete,
+): Promise<string[]> {
   const kept = (await listKept(cluster, name)).find(topic => topic.topicId === topicId)
   if (kept === undefined)
     throw new RequestError(404, `The brokers keep no deleted topic ${name} with the id ${topicId}`)
-  const obstacle = await obstacleToUndelete(cluster, kept)
+  const obstacle = await obstacleToUndelete(cluster, kept, { isPartial, advice })
   if (obstacle !== null) throw new RequestError(409, `Cannot undelete topic ${name}: ${obstacle}`)
-  return (await undelete(cluster, kept)).notices
+  return (await undelete(cluster, kept, { isPartial, advice })).notices
 }

@@ -15,9 +15,10 @@ const bytesPerRead = 1024 * 1024
 const maxReads = 64
 const shownKeys = 10
 const shownBytes = 100
+const committed = { isReadCommitted: true }
 
 /**
- * Counts the keys of a topic's newest records. Each partition is sampled in proportion to its number of
+ * Counts the keys of a topic's newest committed records. Each partition is sampled in proportion to its number of
  * records.
  */
 export async function findHotKeys(
@@ -26,7 +27,7 @@ export async function findHotKeys(
   masks: readonly MaskRule[],
 ): Promise<HotKeys> {
   const all = partitionsOf([await cluster.topic(topic)])
-  const { starts, ends } = await boundsOf(cluster, all)
+  const { starts, ends } = await boundsOf(cluster, all, committed)
   const led = all.filter(
     partition => starts.has(partitionKey(partition)) && ends.has(partitionKey(partition)),
   )
@@ -46,7 +47,7 @@ export async function findHotKeys(
     chosen.map(async ({ partition, end, size }) => {
       let offset = end - Math.min(size, Math.ceil((sampleSize * size) / total))
       for (let reads = Math.ceil((maxReads * size) / total); reads > 0 && offset < end; reads--) {
-        const records = await readAt(cluster, { topic, partition, offset }, bytesPerRead)
+        const records = await readAt(cluster, { topic, partition, offset }, bytesPerRead, committed)
         while (records.next() && records.offset < end) {
           counts.add(records.key, partition)
           if (!isMasked && masks.length > 0 && maskFor(masks, ...originTopicsIn(records.headers)) !== null)

@@ -12,19 +12,25 @@ export async function offsetsByKey(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   at: 'earliest' | 'latest' | number,
+  options: { isReadCommitted?: boolean } = {},
 ): Promise<Map<string, number>> {
-  const found = partitions.length === 0 ? [] : (await availableOffsets(cluster, partitions, at)).offsets
+  const found =
+    partitions.length === 0 ? [] : (await availableOffsets(cluster, partitions, at, options)).offsets
   return new Map(
     found.map(entry => [partitionKey(entry), entry.offset < 0 ? Number.POSITIVE_INFINITY : entry.offset]),
   )
 }
 
 /** Returns the start and end offsets of the partitions that are available. */
-export async function boundsOf(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<LogBounds> {
+export async function boundsOf(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  options: { isReadCommitted?: boolean } = {},
+): Promise<LogBounds> {
   const led = await readable(cluster, partitions)
   const [starts, ends] = await Promise.all([
     offsetsByKey(cluster, led, 'earliest'),
-    offsetsByKey(cluster, led, 'latest'),
+    offsetsByKey(cluster, led, 'latest', options),
   ])
   return { starts, ends }
 }

@@ -13,6 +13,7 @@ import type {
   TopicPage,
   TopicQuery,
   TopicRow,
+  TopicToUndelete,
 } from '../../api/topics.ts'
 import type { HotKeys } from '../../api/usage.ts'
 import { alterConfirmed } from '../confirmed-configs.ts'
@@ -184,8 +185,8 @@ export class Topics {
     return listDeletedTopics(this.#cluster, isOpen)
   }
 
-  async undelete(name: string, topicId: string): Promise<string[]> {
-    const notices = await undeleteTopic(this.#cluster, name, topicId)
+  async undelete(name: string, wanted: TopicToUndelete): Promise<string[]> {
+    const notices = await undeleteTopic(this.#cluster, name, wanted)
     this.#changed()
     return notices
   }

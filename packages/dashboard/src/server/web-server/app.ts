@@ -21,6 +21,13 @@ function isImport(c: Context): boolean {
   return /^\/api\/topics\/[^/]+\/import$/.test(c.req.path) && !hasJsonBody(c)
 }
 
+function refuseLargeBody(c: Context): Response {
+  return c.json(
+    { error: 'Nothing was changed, because the request is larger than 4 MiB. Send less at a time.' },
+    413,
+  )
+}
+
 /** The HTTP side: the built page, the stream of live state, and the API. */
 export function createApp(options: {
   guard: GuardOptions
@@ -51,7 +58,7 @@ export function createApp(options: {
       // browsers would not send the form's origin.
       referrerPolicy: 'same-origin',
     }),
-    except(isImport, bodyLimit({ maxSize: maxBodyBytes })),
+    except(isImport, bodyLimit({ maxSize: maxBodyBytes, onError: refuseLargeBody })),
   )
   app.use(noteChanges(onChange, senderOf))
   app.use(...logins)

@@ -12,6 +12,7 @@ import { nextSequenceNumber } from '@vivarium/zookeeper-protocol/internal'
 import type { ImportResult, ZnodeAcl, ZnodeCopy } from '../../api/znodes.ts'
 import { protectAuditZnodes } from '../users/audit-protection.ts'
 import { aclOf, entryOf } from './znode-acls.ts'
+import { demandFittingSize } from './znode-size.ts'
 
 const openAcl: ZnodeAcl[] = [{ scheme: 'world', id: 'anyone', permissions: 'cdrwa' }]
 
@@ -42,6 +43,7 @@ export async function writeCopies(
   copies: readonly ZnodeCopy[],
   { replaces, isPreview }: { replaces: boolean; isPreview: boolean },
 ): Promise<ImportResult> {
+  for (const copy of copies) demandFittingSize(copy.path, bytesOf(copy))
   const [missing, existing]: [ZnodeCopy[], ZnodeCopy[]] = [[], []]
   for await (const [copy, stat] of readAhead(withSequences(copies), ({ path }) => client.exists(path))) {
     if ((copy.sequence ?? 0) - (stat === null ? 0 : nextSequenceNumber(stat)) > maxSequenceSteps)
@@ -55,7 +57,7 @@ export async function writeCopies(
   }
   const replaced = replaces ? existing : []
   protectAuditZnodes([...missing, ...replaced].map(({ path }) => path))
-  await checkCreations(client, missing)
+  const parents = await checkCreations(client, missing)
   for (const copy of replaced) await checkReplacement(client, copy)
   if (!isPreview) {
     const warn = (problem: string) => {
@@ -69,6 +71,7 @@ export async function writeCopies(
     replaced: replaced.length,
     kept: existing.length - replaced.length,
     withoutAcl: missing.filter(({ acl }) => acl === undefined).length,
+    ...(parents.length > 0 && { parents }),
   }
 }
 
@@ -95,12 +98,16 @@ function savedOf(copy: ZnodeCopy) {
   }
 }
 
-/** Asks the server whether it takes each ACL, and whether this session may create children of the existing ancestors. */
-async function checkCreations(client: ZooKeeper, missing: readonly ZnodeCopy[]): Promise<void> {
+/**
+ * Asks the server whether it takes each ACL, and whether this session may create children of the existing ancestors.
+ * Returns the missing ancestors that are not among the copies.
+ */
+async function checkCreations(client: ZooKeeper, missing: readonly ZnodeCopy[]): Promise<string[]> {
   const exists = new Map(missing.map(({ path }) => [path, Promise.resolve(false)]))
   const isThere = (path: string) =>
     getOrInsert(exists, path, async () => (await client.exists(path)) !== null)
   const tried = new Set<string>()
+  const ancestors = new Set<string>()
   for (const copy of missing) {
     const { acl = openAcl } = copy
     if (acl.some(({ scheme, id }) => scheme === 'digest' && id.endsWith(':x')))
@@ -110,11 +117,16 @@ async function checkCreations(client: ZooKeeper, missing: readonly ZnodeCopy[]):
         'export it as a user with its admin permission, or write its ACL into the file',
       )
     let path = copy.path
-    while (!(await isThere(parentOf(path)!))) path = parentOf(path)!
+    while (!(await isThere(parentOf(path)!))) {
+      path = parentOf(path)!
+      ancestors.add(path)
+    }
     const question = JSON.stringify([parentOf(path), acl])
     if (!tried.has(question)) await checkWrite(client, copy, { op: 'create', path, acl: acl.map(entryOf) })
     tried.add(question)
   }
+  for (const { path } of missing) ancestors.delete(path)
+  return [...ancestors].sort()
 }
 
 /** The data of a protected znode must not get into one that others can read. */

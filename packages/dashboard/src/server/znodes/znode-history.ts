@@ -1,5 +1,5 @@
 /**
- * Shows the earlier versions of a znode, and restores them, from the transaction logs of one server.
+ * Shows the earlier versions of a znode, and restores them, from the transaction logs of a server.
  *
  * Those files bypass ZooKeeper's ACLs. So the dashboard applies them itself: it shows and restores only
  * versions that its ZooKeeper user could have read. A znode that was protected later may have held its secret from the
@@ -34,7 +34,7 @@ type MayRead = (znode: SavedZnode | undefined) => boolean
 interface Reading {
   engine: Engine
   client: SnapshotClient
-  read: (query: Query) => ReturnType<Engine['historyInLogs']>
+  read: (query: Query) => ReturnType<Engine['historyInServers']>
   mayRead: MayRead
 }
 
@@ -143,10 +143,10 @@ export class ZnodeHistory {
         404,
         'The dashboard cannot read the transaction logs of a ZooKeeper server. To let it, set znodeHistory.dataDir in dashboard.json',
       )
-    const { dataDir, dataLogDir = dataDir } = this.#place
+    const servers = [this.#place].flat()
     // Most dashboards never need this code, which includes the server's data tree.
     const engine = await import('@vivarium/backup/internal/znode-history')
-    const read = (query: Query) => engine.historyInLogs(this.#disk, dataDir, dataLogDir, query)
+    const read = (query: Query) => engine.historyInServers(this.#disk, servers, query)
     return this.#replays.run(async () => {
       await using client = new engine.SnapshotClient(this.#session)
       await client.connected(connectTimeoutMs)

@@ -9,6 +9,7 @@ import { contentOf } from '../records/content.ts'
 import { protectAuditZnodes } from '../users/audit-protection.ts'
 import { aclOf, entryOf } from './znode-acls.ts'
 import { copyOf, nullOn, writeCopies } from './znode-copies.ts'
+import { demandFittingSize } from './znode-size.ts'
 
 const shownChildren = 1_000
 /** Grandchildren are counted for at most this many children, because each count takes a request. */
@@ -65,13 +66,21 @@ export class Znodes {
     }
   }
 
+  /** Returns a text that changes with the znode's data, ACL and children's names; null if the znode does not exist. */
+  async revisionOf(path: string): Promise<string | null> {
+    const stat = await (await this.#connected()).exists(path)
+    return stat && `${stat.mzxid} ${stat.pzxid} ${stat.aversion}`
+  }
+
   async create(path: string, data: string): Promise<void> {
     protectAuditZnodes([path])
+    demandFittingSize(path, data)
     await (await this.#connected()).create(path, data)
   }
 
   async write(path: string, data: string, version: number, created?: string): Promise<void> {
     protectAuditZnodes([path])
+    demandFittingSize(path, data)
     await (await this.#connectedTo(path, created)).setData(path, data, version)
   }
 

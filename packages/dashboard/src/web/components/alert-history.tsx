@@ -56,7 +56,8 @@ export function AlertHistory() {
   const reachesNow = chosen === null || chosen.everyMs > 0
   const fired = changes.filter(({ state }) => state === 'firing')
   const days = Map.groupBy(fired, ({ ts }) => date(ts, nowMs.value))
-  if (fired.length === 0)
+  const isCut = changes.length >= (chosen === null ? maxRecentAlertChanges : maxAlertChangesInRange)
+  if (fired.length === 0 && !isCut)
     return (
       <Empty>
         {chosen === null ? (
@@ -66,7 +67,6 @@ export function AlertHistory() {
         )}
       </Empty>
     )
-  const isCut = changes.length >= (chosen === null ? maxRecentAlertChanges : maxAlertChangesInRange)
   const sections = [...days].map(([day, alerts]) => (
     <section key={day} class="day">
       <h3>{day}</h3>

@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import 'uplot/dist/uPlot.min.css'
 import type { ClusterEvent } from '../../api/history.ts'
+import { importantEvents } from '../../api/important-events.ts'
 import { type Concern, useMarks } from '../chart-marks.ts'
 import { count, dateTime, time, weekday } from '../format.ts'
 import { showBetween } from '../range.ts'
@@ -55,8 +56,7 @@ export default function Chart({ title, names, data, format, bounds, concerns }: 
     // All charts share the crosshair, but only the chart under the pointer shows the text of nearby marks.
     const near = holder.current?.matches(':hover') ? drawn.current.filter(isNear) : []
     setPointedMarks(
-      near
-        .slice(0, 4)
+      importantEvents(near, 4)
         .map(({ ts, text }) => `${time(ts)} ${text}`)
         .join('\n'),
     )

@@ -1,7 +1,7 @@
 import { signal } from '@preact/signals'
 import type { ComponentChildren, ComponentProps, VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { changed, failureOf } from '../client.ts'
+import { cancellable, changed, failureOf } from '../client.ts'
 import { cluster, isProduction, may } from '../live.ts'
 import { Problem } from './page.tsx'
 
@@ -66,31 +66,40 @@ export function Note({ title, children }: { title: string; children: ComponentCh
 
 /**
  * Asks for confirmation of an action. `children` explain the action or contain its input fields. `run`
- * performs the action; if it fails, the dialog shows the error. If `word` is given, the user must type that
- * word to confirm.
+ * performs the action; if it fails, the dialog shows the error. Closing the dialog aborts it. If `word` is given,
+ * the user must type that word to confirm.
  */
 export function Dialog(props: {
   title: string
   action: string
-  run: () => Promise<string>
+  run: (signal: AbortSignal) => Promise<string>
   isDangerous?: boolean
   word?: string
-  isReady?: boolean
+  /** Disables the action, and tells the user why. */
+  obstacle?: string | null
   children: ComponentChildren
 }) {
-  const { title, action, run, isDangerous = false, word, isReady = true, children } = props
+  const { title, action, run, isDangerous = false, word, children } = props
   const [typed, setTyped] = useState('')
   const [problem, setProblem] = useState<string | null>(null)
   const [isRunning, setRunning] = useState(false)
+  const [closing] = useState(() => new AbortController())
+  useLayoutEffect(() => () => closing.abort(), [])
+  const isUnconfirmed = word !== undefined && typed !== word
+  const obstacle = props.obstacle ?? (isUnconfirmed ? 'Type the name exactly as it is shown.' : null)
   const submit = async (event: Event) => {
     event.preventDefault()
     setRunning(true)
     setProblem(null)
     try {
-      say(await run())
+      say(await cancellable(closing.signal, () => run(closing.signal)))
       changed()
       closeDialog()
     } catch (error) {
+      if (closing.signal.aborted) {
+        say('Cancelled. The request may already have reached the server, so check the outcome.')
+        return changed()
+      }
       setProblem(failureOf(error as Error))
       setRunning(false)
     }
@@ -109,13 +118,17 @@ export function Dialog(props: {
         )}
         <Problem text={problem} />
         <footer>
+          <p id="dialog-obstacle" aria-live="polite">
+            {obstacle}
+          </p>
           <button type="button" onClick={closeDialog}>
             Cancel
           </button>
           <button
             type="submit"
             class={isDangerous ? 'danger' : 'primary'}
-            disabled={isRunning || !isReady || (word !== undefined && typed !== word)}
+            disabled={isRunning || obstacle !== null}
+            aria-describedby={obstacle === null ? undefined : 'dialog-obstacle'}
           >
             {action}
           </button>
@@ -124,6 +137,13 @@ export function Dialog(props: {
     </Frame>
   )
 }
+
+/** Returns the first of the reasons that applies, as the `obstacle` of a dialog. */
+export function firstOf(...reasons: (string | false | null)[]): string | null {
+  return reasons.find((reason): reason is string => typeof reason === 'string') ?? null
+}
+
+export const unchanged = 'Nothing is changed yet.'
 
 /** Keeps the keyboard within the dialog until it is closed. */
 export function Frame({ title, children }: { title: string; children: ComponentChildren }) {

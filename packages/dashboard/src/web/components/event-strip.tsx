@@ -1,4 +1,5 @@
 import type { ClusterEvent } from '../../api/history.ts'
+import { importantEvents } from '../../api/important-events.ts'
 import { useMarks } from '../chart-marks.ts'
 import { count, counted, dateTime, time } from '../format.ts'
 import type { State } from '../health.ts'
@@ -49,8 +50,7 @@ export function EventStrip({ subject, liveMs }: { subject?: string | undefined; 
             <span
               key={slot}
               style={{ left: `${(slot / slots) * 100}%` }}
-              title={near
-                .slice(0, 5)
+              title={importantEvents(near, 5)
                 .map(({ ts, text }) => `${time(ts)} ${text}`)
                 .join('\n')}
             >
@@ -61,9 +61,9 @@ export function EventStrip({ subject, liveMs }: { subject?: string | undefined; 
         <time>{bounds === undefined ? 'now' : dateTime(to, nowMs.peek())}</time>
       </summary>
       {events.length > maxListed ? (
-        <p class="soft">{count(events.length - maxListed)} earlier events are not listed.</p>
+        <p class="soft">{count(events.length - maxListed)} less important events are not listed.</p>
       ) : null}
-      <EventList events={events.slice(-maxListed)} />
+      <EventList events={importantEvents(events, maxListed)} />
     </details>
   )
 }

@@ -9,9 +9,10 @@ export function shortened(message: string): string {
 
 /**
  * Shows a log message and the first line of its stack trace. The full text is rendered when the user expands
- * the entry.
+ * the entry, followed by `openNote`.
  */
-export function LogText({ message, stack = '' }: { message: string; stack?: string | undefined }) {
+export function LogText(props: { message: string; stack?: string | undefined; openNote?: string }) {
+  const { message, stack = '', openNote } = props
   const [isOpen, setOpen] = useState(false)
   const [reason = ''] = stack.split('\n', 1)
   const isShortened = message.length > maxLength || reason.length > maxLength
@@ -22,6 +23,7 @@ export function LogText({ message, stack = '' }: { message: string; stack?: stri
         <details onToggle={event => setOpen(event.currentTarget.open)}>
           <summary>{isShortened ? 'Whole entry' : 'Stack trace'}</summary>
           {isOpen ? <pre>{isShortened ? `${message}\n${stack}` : stack}</pre> : null}
+          {isOpen && openNote !== undefined ? <p class="soft">{openNote}</p> : null}
         </details>
       ) : null}
     </>

@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
-import { range, recent, showBetween, showRecent } from '../range.ts'
-import { Dialog, openDialog } from './dialog.tsx'
+import { maxRangeMs, range, recent, showBetween, showRecent } from '../range.ts'
+import { Dialog, firstOf, openDialog } from './dialog.tsx'
 import { InputField } from './inputs.tsx'
 
 const other = 'other'
@@ -43,7 +43,11 @@ function ChooseRange() {
     <Dialog
       title="Choose a time range"
       action="Show"
-      isReady={fromMs < toMs}
+      obstacle={firstOf(
+        Number.isNaN(fromMs + toMs) && 'Enter both times.',
+        fromMs >= toMs && 'The end must be after the start.',
+        toMs - fromMs > maxRangeMs && 'A time range can have at most 31 days.',
+      )}
       run={async () => {
         showBetween(fromMs, toMs)
         return 'The pages show that time'

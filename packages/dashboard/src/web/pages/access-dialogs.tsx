@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { AccessView, QuotaView } from '../../api/access.ts'
+import { quotaNameProblem } from '../../api/quota-names.ts'
 import {
   aclsFor,
   grantProblem,
@@ -11,7 +12,7 @@ import {
   sentencesOf,
 } from '../access-words.ts'
 import { api, ask } from '../client.ts'
-import { Dialog } from '../components/dialog.tsx'
+import { Dialog, firstOf, unchanged } from '../components/dialog.tsx'
 import { InputField, SelectField, TextField } from '../components/inputs.tsx'
 import { Problem } from '../components/page.tsx'
 
@@ -33,7 +34,7 @@ export function AllowProgram({ view }: { view: AccessView }) {
     <Dialog
       title="Grant access"
       action="Allow"
-      isReady={isReady}
+      obstacle={firstOf(problem, !isFilled && 'Fill in all fields.')}
       run={async () => {
         await ask(api.access.acls.$post({ json: { acls } }))
         return denial === undefined
@@ -52,9 +53,7 @@ export function AllowProgram({ view }: { view: AccessView }) {
       {program === 'producer' ? null : (
         <TextField label={program === 'consumer' ? 'Group' : 'Application id'} value={id} onInput={setId} />
       )}
-      <Problem
-        text={problem ?? (denial === undefined ? null : `Another ACL overrides this: ${denial.because}.`)}
-      />
+      <Problem text={denial === undefined ? null : `Another ACL overrides this: ${denial.because}.`} />
       {isReady ? (
         <div>
           <p>{user}</p>
@@ -95,7 +94,7 @@ export function AddUser() {
     <Dialog
       title="Add user"
       action="Add user"
-      isReady={name !== '' && password.length >= 8}
+      obstacle={firstOf(name === '' && 'Enter a name.', password.length < 8 && 'The password is too short.')}
       run={async () => {
         await ask(api.access.users[':name'].$put({ param: { name }, json: { password } }))
         return `${name} can authenticate`
@@ -132,16 +131,23 @@ export function DeleteUser({ name }: { name: string }) {
   )
 }
 
-const entityTypes = { user: 'A user', 'client-id': 'A client id' }
+const quotaOwners = {
+  user: 'A user',
+  'client-id': 'A client id',
+  'default user': 'Each user without a quota of their own',
+  'default client-id': 'Each client id without a quota of its own',
+}
 
 const rateLabels = { producer_byte_rate: 'Produce quota in MB/s', consumer_byte_rate: 'Fetch quota in MB/s' }
 
 /** Shows the present quotas of a user or client id, and changes only those that the user edits. */
 export function SetQuota({ quotas }: { quotas: readonly QuotaView[] }) {
-  const [type, setType] = useState<'user' | 'client-id'>('user')
+  const [choice, setChoice] = useState<keyof typeof quotaOwners>('user')
   const [typed, setName] = useState('')
   const [edits, setEdits] = useState<Record<string, string>>({})
-  const name = type === 'user' ? typed.trim().replace(/^User:/, '') : typed.trim()
+  const type = choice.replace('default ', '')
+  const given = type === 'user' ? typed.trim().replace(/^User:/, '') : typed.trim()
+  const name = choice === type ? given : null
   const present =
     quotas.find(({ owner }) => JSON.stringify(owner) === JSON.stringify([[type, name]]))?.limits ?? {}
   const presentText = (key: string) => (present[key] === undefined ? '' : String(present[key] / 1e6))
@@ -153,16 +159,21 @@ export function SetQuota({ quotas }: { quotas: readonly QuotaView[] }) {
     <Dialog
       title="Set quota"
       action="Set quota"
-      isReady={name !== '' && changes.length > 0 && isValid}
+      obstacle={firstOf(
+        name === '' && 'Enter a name.',
+        changes.some(([, rate]) => rate !== null) && quotaNameProblem(name),
+        !isValid && 'A quota is a positive number, such as 4.1.',
+        changes.length === 0 && unchanged,
+      )}
       run={async () => {
         await ask(
           api.access.quotas.$put({ json: { entity: { [type]: name }, limits: Object.fromEntries(changes) } }),
         )
-        return `The quota of ${name} is set`
+        return name === null ? 'The default quota is set' : `The quota of ${name} is set`
       }}
     >
-      <SelectField label="For" value={type} options={Object.entries(entityTypes)} onChange={setType} />
-      <TextField label="Name" value={typed} onInput={setName} />
+      <SelectField label="For" value={choice} options={Object.entries(quotaOwners)} onChange={setChoice} />
+      {name === null ? null : <TextField label="Name" value={typed} onInput={setName} />}
       {Object.entries(rateLabels).map(([key, label]) => (
         <TextField
           key={key}
@@ -172,7 +183,6 @@ export function SetQuota({ quotas }: { quotas: readonly QuotaView[] }) {
         />
       ))}
       <p class="soft">Quotas apply on each broker. An empty field means no limit of its own.</p>
-      <Problem text={isValid ? null : 'A quota is a positive number, such as 4.1.'} />
     </Dialog>
   )
 }

@@ -1,6 +1,7 @@
 import type { VNode } from 'preact'
 import type { AccessView, Acl, QuotaView } from '../../api/access.ts'
 import { matchesAny } from '../../api/patterns.ts'
+import { quotaNameProblem } from '../../api/quota-names.ts'
 import { mayAdministerAll } from '../../api/users.ts'
 import { actions, mayDo, principalOf, sentencesOf } from '../access-words.ts'
 import { api, ask, useAnswer } from '../client.ts'
@@ -185,6 +186,9 @@ function Quotas({ quotas }: { quotas: readonly QuotaView[] }) {
         {quotas.map(({ owner, limits }) => (
           <li key={JSON.stringify(owner)}>
             {ownerInWords(owner)}: {Object.entries(limits).map(limitInWords).join(', ')}
+            {owner.some(([, name]) => quotaNameProblem(name) !== null)
+              ? '. This limits nobody, because quotas have no wildcards.'
+              : ''}
           </li>
         ))}
       </ul>

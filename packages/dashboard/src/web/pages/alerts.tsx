@@ -139,7 +139,7 @@ function Firing({ alert, follows, alike }: AlertEntry) {
         {follows.length === 0 ? null : <Others title="Because of this" alerts={follows} />}
         {alike.length === 0 ? null : (
           <Others
-            title={`${count(alike.length + unlistedLike(alert))} more like it, the newest first`}
+            title={`${count(alike.length + unlistedLike(alert))} more like it, the worst first`}
             alerts={alike.slice(0, shownAlike)}
           />
         )}

@@ -1,5 +1,5 @@
-import { useState } from 'preact/hooks'
-import type { LogKind } from '../../api/logs.ts'
+import { useEffect, useState } from 'preact/hooks'
+import type { LogEntry, LogKind, LogPage } from '../../api/logs.ts'
 import { api, ask, useSearch } from '../client.ts'
 import { ParamSelect } from '../components/inputs.tsx'
 import { LogText, shortened } from '../components/log-text.tsx'
@@ -22,6 +22,8 @@ const liveMs = 2_000
 const rowsPerStep = 100
 const maxRows = 500
 const entriesPerStep = 300
+/** A search in a time range may read whole topics, so it begins this long after the last keystroke. */
+const debounceMs = 400
 const newest = { from: '0', to: '0' }
 const levels = Object.entries({ INFO: 'All levels', WARN: 'Warnings and errors', ERROR: 'Errors' })
 const orders = Object.entries({ '': 'Grouped by kind', time: 'Newest first' })
@@ -34,16 +36,21 @@ const states: Record<string, State> = { ERROR: 'bad', FATAL: 'bad', WARN: 'warn'
 export function Logs() {
   const level = param('level', 'INFO') as Level
   const isByTime = param('order') === 'time'
-  const query = { level, search: param('search'), server: param('server') }
+  const query = { level, search: useSearchText(), server: param('server') }
   const [rows, setRows] = useState(rowsPerStep)
-  const { value: page, error } = useSearch(
+  const {
+    value: page,
+    error,
+    isPending,
+  } = useSearch(
     `${level} ${query.server} ${range.value?.key}`,
     `${rows} ${query.search}`,
-    () =>
+    signal =>
       ask(
-        api.logs.kinds.$get({
-          query: { ...query, count: rows, ...(range.value?.bounds() ?? newest) },
-        }),
+        api.logs.kinds.$get(
+          { query: { ...query, count: rows, ...(range.value?.bounds() ?? newest) } },
+          { init: { signal } },
+        ),
       ),
     range.value?.everyMs ?? liveMs,
   )
@@ -56,7 +63,7 @@ export function Logs() {
         about={
           page === null || page.sinceMs === null
             ? undefined
-            : `${page.entries === 1 ? '1 entry' : `${count(page.entries)} entries`} since ${dateTime(page.sinceMs, nowMs.peek())}${isByTime ? '' : ', grouped by kind'}`
+            : `${(page.thinnedUntilMs ?? page.unsearchedUntilMs) ? 'At least ' : ''}${page.entries === 1 ? '1 entry' : `${count(page.entries)} entries`} since ${dateTime(page.sinceMs, nowMs.peek())}${isByTime ? '' : ', grouped by kind'}`
         }
       />
       <div class="tools">
@@ -71,17 +78,8 @@ export function Logs() {
         <ParamSelect name="order" label="Order" value={isByTime ? 'time' : ''} options={orders} />
       </div>
       <RequestState value={page} error={error} />
-      {page?.kinds.length === 0 ? (
-        <Empty>
-          <p>
-            {page.entries > 0
-              ? 'No entry matches.'
-              : range.value === null
-                ? 'No log entry has arrived yet. The monitor needs a source for each log, such as vivarium agent on each machine.'
-                : 'There is no log entry from that time.'}
-          </p>
-        </Empty>
-      ) : null}
+      {page === null ? null : <Gaps {...page} />}
+      {page?.kinds.length === 0 ? <Empty text={isPending ? 'Searching …' : whyEmpty(page, query)} /> : null}
       {isByTime ? (
         <Entries template="" query={query} />
       ) : (
@@ -99,6 +97,49 @@ export function Logs() {
               Show more
             </button>
           ) : null}
+        </p>
+      )}
+    </>
+  )
+}
+
+function useSearchText(): string {
+  const typed = param('search')
+  const [settled, setSettled] = useState(typed)
+  useEffect(() => {
+    const timer = setTimeout(() => setSettled(typed), debounceMs)
+    return () => clearTimeout(timer)
+  }, [typed])
+  return range.value === null ? typed : settled
+}
+
+function whyEmpty({ sinceMs, unsearchedUntilMs }: LogPage, { level, search, server }: Query): string {
+  const since = (ms: number) => `No entry since ${dateTime(ms, nowMs.peek())} matches.`
+  if (range.value === null)
+    return sinceMs === null
+      ? 'No log entry has arrived yet. The monitor needs a source for each log, such as vivarium agent on each machine.'
+      : `${since(sinceMs)} To search older entries, choose a time range in the top bar.`
+  if (unsearchedUntilMs !== undefined) return since(unsearchedUntilMs)
+  return level === 'INFO' && search === '' && server === ''
+    ? 'There is no log entry from that time.'
+    : 'No entry matches.'
+}
+
+/** Says which parts of the time range the page does not cover completely. */
+function Gaps({ unsearchedUntilMs, thinnedUntilMs }: LogPage) {
+  const at = (ms: number) => dateTime(ms, nowMs.peek())
+  return (
+    <>
+      {unsearchedUntilMs === undefined ? null : (
+        <p class="banner">
+          Entries before {at(unsearchedUntilMs)} were not searched, because there are too many or Kafka does
+          not answer. To search them, choose a time range that ends then.
+        </p>
+      )}
+      {thinnedUntilMs === undefined ? null : (
+        <p class="banner">
+          Frequent messages are counted and listed only since {at(thinnedUntilMs)}. To see older ones, search
+          for them or choose a time range that ends then.
         </p>
       )}
     </>
@@ -145,27 +186,41 @@ function Kind({ kind, query }: { kind: LogKind; query: Query }) {
 
 function Entries({ template, query }: { template: string; query: Query }) {
   const [limit, setLimit] = useState(entriesPerStep)
+  const key = `${template} ${JSON.stringify(query)} ${range.value?.key}`
   // One entry more than is shown tells whether there are others.
-  const { value: entries, error } = useSearch(
-    `${template} ${JSON.stringify(query)} ${range.value?.key}`,
+  const { value: loaded, error } = useSearch(
+    key,
     String(limit),
-    () =>
+    signal =>
       ask(
-        api.logs.entries.$get({
-          query: { ...query, template, count: limit + 1, ...(range.value?.bounds() ?? newest) },
-        }),
+        api.logs.entries.$get(
+          { query: { ...query, template, count: limit + 1, ...(range.value?.bounds() ?? newest) } },
+          { init: { signal } },
+        ),
       ),
     range.value?.everyMs ?? liveMs,
   )
+  // New entries would push an open one down, and soon out of the list.
+  const [held, setHeld] = useState<readonly LogEntry[] | null>(null)
+  useEffect(() => setHeld(null), [key, limit])
+  const entries = held ?? loaded
+  const hold = (list: Element) => setHeld(list.querySelector('details[open]') && entries)
   return (
     <>
       <RequestState value={entries} error={error} />
-      <ol class={`entries mono${template === '' ? ' whole' : ''}`}>
-        {entries?.slice(0, limit).map((entry, index) => (
-          <li key={`${entry.ts} ${entry.server} ${index}`}>
+      <ol
+        class={`entries mono${template === '' ? ' whole' : ''}`}
+        onToggleCapture={event => hold(event.currentTarget)}
+      >
+        {entries?.slice(0, limit).map(entry => (
+          <li key={entry.id}>
             {states[entry.level] === undefined ? null : <Mark state={states[entry.level]!} />}{' '}
             <time>{dateTime(entry.ts, nowMs.peek())}</time> <span class="soft">{entry.server}</span>{' '}
-            <LogText message={entry.message} stack={entry.stack} />
+            <LogText
+              message={entry.message}
+              stack={entry.stack}
+              openNote="New entries wait until you close this."
+            />
           </li>
         ))}
       </ol>

@@ -32,6 +32,7 @@ export function Records({ topic, partitions }: { topic: string; partitions: numb
     sort: param('sort'),
     descending: param('descending'),
     limit: String(limit),
+    isPolled: 'true',
   })
   // A record that was just produced here appears at once, unless that would restart a search.
   const changed = isLive() || where.search !== undefined ? 0 : changes.value
@@ -120,7 +121,7 @@ function Progress(props: { reading: Reading; selected: number; onRelease(): void
       ? found
       : state === 'end'
         ? counted(records.length, 'record')
-        : `${shown} of ${count(total)}`
+        : `${shown} of up to ${count(total)}`
   return (
     <div class="progress">
       <p class="soft" aria-live="polite">

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { TransferView } from '../../api/records.ts'
 import { ask, changed, failureOf } from '../client.ts'
-import { Dialog, Field, say } from '../components/dialog.tsx'
+import { Dialog, Field, firstOf, say } from '../components/dialog.tsx'
 import { Checkbox, InputField, SelectField } from '../components/inputs.tsx'
 import { Problem } from '../components/page.tsx'
 import { counted } from '../format.ts'
@@ -57,7 +57,11 @@ export function ImportRecords({ topic }: { topic: string }) {
     <Dialog
       title={`Import to ${topic}`}
       action="Import"
-      isReady={checked !== null && checked.written > 0}
+      obstacle={firstOf(
+        file === null && 'Choose a file.',
+        checked === null && 'The file must pass the check first.',
+        checked?.written === 0 && 'The file has no record to import.',
+      )}
       run={async () => {
         upload(false).then(changed, error => say(failureOf(error)))
         expectTransfer()

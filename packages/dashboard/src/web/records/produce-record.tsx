@@ -99,7 +99,9 @@ export function ProduceRecord(props: { topic: string; copy?: RecordView; stored?
     <Dialog
       title={`Produce to ${topic}`}
       action="Produce"
-      isReady={schemas !== null || !needsSchemas}
+      obstacle={
+        schemas !== null || !needsSchemas ? null : 'The record cannot be checked until its schema is known.'
+      }
       run={async () => {
         const json = {
           key: contentOf('key'),

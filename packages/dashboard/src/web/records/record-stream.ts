@@ -1,6 +1,7 @@
 import { type Signal, signal } from '@preact/signals'
 import type { RecordEvent, RecordView, TransactionEnd } from '../../api/records.ts'
 import { askForLogin, refusalOf } from '../client.ts'
+import { urlOf } from './view.ts'
 
 /**
  * The maximum number of records that a live tail shows. The same limit applies to new records that are
@@ -8,6 +9,7 @@ import { askForLogin, refusalOf } from '../client.ts'
  */
 const maxFollowed = 500
 const maxErrors = 3
+const pollMs = 300
 
 export interface Reading {
   records: readonly RecordView[]
@@ -79,17 +81,10 @@ export class RecordStream {
 
   async #read(url: string, isLive: boolean, signal: AbortSignal): Promise<void> {
     try {
-      const response = await fetch(url, { signal })
-      askForLogin(response)
-      if (!response.ok) throw await refusalOf(response)
-      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
-      let rest = ''
-      for (;;) {
-        const { done, value } = await reader.read()
-        if (done) break
-        const lines = (rest + value).split('\n')
-        rest = lines.pop()!
-        for (const line of lines) if (!signal.aborted) this.#take(JSON.parse(line), isLive)
+      let scan = await this.#poll(url, isLive, signal)
+      while (scan !== null) {
+        await new Promise(resolve => setTimeout(resolve, pollMs))
+        scan = await this.#poll(urlOf(this.#topic, `scans/${scan}`, {}), isLive, signal)
       }
       // The server has sent the reason as an error.
       if (!signal.aborted && isRunning(this.reading.value)) this.#set({ state: 'stopped' })
@@ -98,7 +93,22 @@ export class RecordStream {
     }
   }
 
-  #take(event: RecordEvent, isLive: boolean): void {
+  /** Takes the events of one response. Returns the id of the scan if it goes on. */
+  async #poll(url: string, isLive: boolean, signal: AbortSignal): Promise<string | null> {
+    const response = await fetch(url, { signal })
+    askForLogin(response)
+    if (!response.ok) throw await refusalOf(response)
+    const lines = (await response.text()).split('\n').filter(line => line !== '')
+    signal.throwIfAborted()
+    for (const line of lines) {
+      const event: RecordEvent = JSON.parse(line)
+      if ('more' in event) return event.more
+      this.#take(event, isLive)
+    }
+    return null
+  }
+
+  #take(event: Exclude<RecordEvent, { more: string }>, isLive: boolean): void {
     if ('messages' in event) this.#add(event.messages, isLive)
     else if ('progress' in event) this.#set({ ...event.progress, state: 'reading' })
     else if ('finished' in event) this.#set({ state: event.finished })

@@ -21,7 +21,7 @@ export function SavedFilters({ topic }: { topic: string }) {
     <Dialog
       title="Saved filters"
       action="Save"
-      isReady={name.trim() !== ''}
+      obstacle={name.trim() === '' ? 'Enter a name.' : null}
       run={async () => {
         const params = savedNames.flatMap(paramName =>
           param(paramName) === '' ? [] : [[paramName, param(paramName)]],

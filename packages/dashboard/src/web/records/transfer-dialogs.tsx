@@ -29,12 +29,12 @@ export function ExportRecords({ topic, selected }: { topic: string; selected: Re
     <Dialog
       title={`Export ${title}`}
       action="Export"
-      run={async () => {
+      run={async signal => {
         const link = document.createElement('a')
         link.href = urlOf(topic, 'export', { ...where, as, columns: fieldColumns().join() })
         link.download = `${topic}.${as}`
         // A browser does not show why a download was refused, so the request is checked first.
-        const check = await fetch(link.href.replace('?', '?isPreview=true&'))
+        const check = await fetch(link.href.replace('?', '?isPreview=true&'), { signal })
         if (!check.ok) throw await refusalOf(check)
         link.click()
         expectTransfer()
@@ -81,7 +81,7 @@ export function ReplayRecords(props: {
     <Dialog
       title={`${verb} ${title}`}
       action={verb}
-      isReady={to.trim() !== '' || origins.length > 0}
+      obstacle={to.trim() !== '' || origins.length > 0 ? null : 'Enter the target topic.'}
       run={async () => {
         const json = {
           ...(to.trim() !== '' && { to: to.trim() }),

@@ -1,6 +1,6 @@
 import { withoutUnits } from '../../../kafka-tools/config-values.ts'
 import { yesOption } from '../../../kafka-tools/confirm-loss.ts'
-import type { Options, ShortSpec } from '../../../tool/options.ts'
+import { type Options, type ShortSpec, UsageError } from '../../../tool/options.ts'
 
 export const short: ShortSpec = {
   name: 'vivarium configs',
@@ -49,9 +49,26 @@ function withEntity(options: Options): Options {
 function withOneConfigList(options: Options): Options {
   if (!options.has('add-config')) return options
   if (options.isPositional('add-config')) options.refuseWith('describe', ['add-config'])
+  refuseWildcards(options)
   // A single config needs no brackets around its commas: `cleanup.policy=compact,delete`.
   const bracketed = (word: string) => word.replace(/^([^=]+)=([^=[,]+(?:,[^=[,]+)+)$/, '$1=[$2]')
   return options.replacing({
     'add-config': [withoutUnits(options.values('add-config').map(bracketed).join())],
   })
+}
+
+/** Unlike ACLs, quotas take every name literally, so a quota for `*` would limit nobody. */
+function refuseWildcards(options: Options): void {
+  const isOfClients = options.values('entity-type').some(type => type === 'users' || type === 'clients')
+  const defaultFlags = {
+    user: 'user-defaults',
+    client: 'client-defaults',
+    ...(isOfClients && { 'entity-name': 'entity-default' }),
+  }
+  for (const [option, flag] of Object.entries(defaultFlags))
+    for (const name of options.values(option))
+      if (name.endsWith('*'))
+        throw new UsageError(
+          `A quota for ${name} would limit nobody, because quotas have no wildcards. To limit everybody, use --${flag}`,
+        )
 }

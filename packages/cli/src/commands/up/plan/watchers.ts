@@ -72,7 +72,9 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
     readOnly: options.readOnly,
     restartCommand: `${typed.vivarium} restart {name}${dataFlag(options.dataDirectory)}`,
     formatsDirectory: at('formats'),
-    ...(watched.servers.length > 0 && { znodeHistory: { dataDir: at(watched.servers[0]!.name) } }),
+    ...(watched.servers.length > 0 && {
+      znodeHistory: watched.servers.map(({ name }) => ({ dataDir: at(name) })),
+    }),
     tokenFile: dashboardToken(options),
     asksForToken: asksForToken(options),
     auditFile: at('logs', 'dashboard-audit.jsonl'),

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { BrokerConfig, BrokerDetails } from '../../../api/brokers.ts'
 import { api, ask } from '../../client.ts'
-import { Dialog, DialogButton } from '../../components/dialog.tsx'
+import { Dialog, DialogButton, firstOf, unchanged } from '../../components/dialog.tsx'
 import { Checkbox, TextField } from '../../components/inputs.tsx'
 import { useLossWarning } from '../../components/loss-warning.ts'
 import { Empty } from '../../components/page.tsx'
@@ -57,14 +57,13 @@ function ChangeConfig({ id, config }: { id: number; config: BrokerConfig }) {
   const [isClusterWide, setClusterWide] = useState(source === 'cluster')
   // Brokers do not reveal a secret, so its field starts empty, and must not remove it by accident.
   const isChanged = value !== (current ?? '') || isClusterWide !== (source === 'cluster')
-  const isReady = isChanged && (!isSecret || value !== '')
   const scope = isClusterWide ? 'all brokers' : `broker-${id}`
   const warning = useLossWarning(`${scope} ${value}`)
   return (
     <Dialog
       title={name}
       {...warning.dialog}
-      isReady={isReady}
+      obstacle={firstOf(isSecret && value === '' && 'Enter the new secret.', !isChanged && unchanged)}
       run={async () => {
         await warning.save(isConfirmed =>
           ask(

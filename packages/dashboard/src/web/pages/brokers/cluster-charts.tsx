@@ -104,7 +104,7 @@ export function BrokerCharts({ id }: { id: number }) {
   const chart = chartsOver(asked.value?.times)
   const values = asked.value?.brokers.find(broker => broker.id === id)?.values
   const latencies = { produce: values?.produceMs, 'fetch, without waiting': values?.fetchMs }
-  const whenMissing = 'No data. The broker was down.'
+  const whenMissing = 'No data. The broker was down, or has reported no such measurement for that time.'
   const isMeasured = hasMetrics(asked.value?.brokers ?? [])
   return (
     <>

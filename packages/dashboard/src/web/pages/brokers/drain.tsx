@@ -5,7 +5,7 @@ import { Dialog, DialogButton } from '../../components/dialog.tsx'
 import { InputField } from '../../components/inputs.tsx'
 import { Empty, Problem } from '../../components/page.tsx'
 import { counted } from '../../format.ts'
-import { limitIn } from './throttle.tsx'
+import { limitIn, limitProblem } from './throttle.tsx'
 
 /** Says whether a broker can be removed, and offers to drain it as `vivarium drain` does. */
 export function Drain({ id, plan, drain }: { id: number; plan: MovePlan; drain: DrainState }) {
@@ -60,7 +60,7 @@ function StartDrain({ id }: { id: number }) {
     <Dialog
       title={`Drain broker-${id}`}
       action="Drain"
-      isReady={limit !== undefined}
+      obstacle={limitProblem(typed)}
       run={async () => {
         await ask(api.moves.drain.$post({ json: { broker: id, limit: limit ?? null } }))
         return 'The drain has started'

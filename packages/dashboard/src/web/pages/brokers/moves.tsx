@@ -8,15 +8,15 @@ import type {
   RunningMoves,
 } from '../../../api/moves.ts'
 import { type Asked, api, ask, useAnswer } from '../../client.ts'
-import { Dialog, DialogButton } from '../../components/dialog.tsx'
+import { Dialog, DialogButton, firstOf, unchanged } from '../../components/dialog.tsx'
 import { ParamSelect } from '../../components/inputs.tsx'
 import { Empty, Problem, RequestState } from '../../components/page.tsx'
 import { Table } from '../../components/table.tsx'
 import { byteRate, bytes, count, counted, partitionName, span } from '../../format.ts'
 import { live, may } from '../../live.ts'
-import { param } from '../../location.ts'
+import { href, param } from '../../location.ts'
 import { Drain } from './drain.tsx'
-import { LimitField, limitIn } from './throttle.tsx'
+import { LimitField, limitIn, limitProblem } from './throttle.tsx'
 
 const shownMoves = 200
 const planEveryMs = 10_000
@@ -172,10 +172,12 @@ function Planning({ value: plan, error, isMissing }: Asked<MovePlan | null>) {
 }
 
 function Plan({ plan, emptied }: { plan: MovePlan; emptied: number }) {
-  const { moves, brokers, hasMore, drain } = plan
+  const { moves, brokers, hasMore, drain, drained = [] } = plan
   const hasTraffic = brokers.some(({ before }) => before.bytesPerSecond !== null)
   const down = live.value?.brokers?.brokers.filter(({ isUp }) => !isUp) ?? []
-  const balanced = down.length === 0 ? 'The brokers' : 'The brokers that are up'
+  const conditions = [...(down.length > 0 ? ['up'] : []), ...(drained.length > 0 ? ['not drained'] : [])]
+  const balanced =
+    conditions.length === 0 ? 'The brokers' : `The brokers that are ${conditions.join(' and ')}`
   return (
     <>
       {moves.length > 0 ? (
@@ -187,6 +189,14 @@ function Plan({ plan, emptied }: { plan: MovePlan; emptied: number }) {
       ) : drain === undefined ? (
         <Empty text={`${balanced} are balanced: no reassignment is worth its traffic.`} />
       ) : null}
+      {drained
+        .filter(id => id !== emptied)
+        .map(id => (
+          <p key={id}>
+            <a href={href(['brokers', 'moves'], { goal: `broker-${id}` })}>broker-{id}</a> is drained, so it
+            gets no replicas until you undo its drain.
+          </p>
+        ))}
       {drain === undefined ? null : <Drain id={emptied} plan={plan} drain={drain} />}
       {!may('administer') || moves.length === 0 || drain?.obstacle === null ? null : (
         <div class="below">
@@ -248,7 +258,7 @@ function StartMoves({ moves }: { moves: readonly PlannedMove[] }) {
     <Dialog
       title={`Reassign ${counted(moves.length, 'partition')}`}
       action="Reassign"
-      isReady={limit !== undefined}
+      obstacle={limitProblem(typed)}
       run={async () => {
         const planned = moves.map(({ topic, partition, from, to }) => ({ topic, partition, from, to }))
         await ask(api.moves.$post({ json: { moves: planned, limit: limit ?? null } }))
@@ -272,7 +282,7 @@ function ChangeLimit({ limit }: { limit: number | null }) {
     <Dialog
       title="Replication throttle"
       action="Change"
-      isReady={next !== undefined && next !== limit}
+      obstacle={firstOf(limitProblem(typed), next === limit && unchanged)}
       run={async () => {
         await ask(api.moves.limit.$put({ json: { limit: next ?? null } }))
         return next === null ? 'Replication is not throttled' : 'The throttle is changed'
@@ -291,12 +301,13 @@ function CancelMoves() {
       isDangerous
       run={async () => {
         await ask(api.moves.$delete())
-        return 'The partitions stay where they were'
+        return 'The unfinished reassignments are cancelled'
       }}
     >
       <p>
-        The partitions stay on their old brokers. What was copied so far is deleted. A running rebalance or
-        drain ends too, but a broker that was being drained gets no new replicas until you undo its drain.
+        Partitions that have finished moving stay on their new brokers. The others stay on their old brokers,
+        and what was copied of them is deleted. A running rebalance or drain ends too, but a broker that was
+        being drained gets no new replicas until you undo its drain.
       </p>
     </Dialog>
   )

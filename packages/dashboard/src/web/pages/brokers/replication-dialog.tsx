@@ -1,11 +1,11 @@
 import { useState } from 'preact/hooks'
 import type { TopicDetails } from '../../../api/topics.ts'
 import { api, ask, useAnswer } from '../../client.ts'
-import { Dialog, Field } from '../../components/dialog.tsx'
+import { Dialog, Field, firstOf } from '../../components/dialog.tsx'
 import { Problem } from '../../components/page.tsx'
 import { bytes, counted } from '../../format.ts'
 import { sizeOf } from './moves.tsx'
-import { LimitField, limitIn } from './throttle.tsx'
+import { LimitField, limitIn, limitProblem } from './throttle.tsx'
 
 const shownMoves = 50
 
@@ -25,7 +25,12 @@ export function ChangeReplication({ topic: { name, partitions } }: { topic: Topi
     <Dialog
       title={`Replication factor of ${name}`}
       action="Reassign"
-      isReady={moves.length > 0 && limit !== undefined}
+      obstacle={firstOf(
+        !(replicas >= 1) && 'Enter a replication factor of at least 1.',
+        plan === null && 'The plan must succeed first.',
+        moves.length === 0 && 'The topic has this replication factor already.',
+        isCopying && limitProblem(typedLimit),
+      )}
       run={async () => {
         await ask(
           api.moves.$post({

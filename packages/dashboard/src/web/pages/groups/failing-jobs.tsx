@@ -84,7 +84,7 @@ function SkipJob({ id, job, suggested }: { id: string; job: JobView; suggested: 
       title={`Get past ${name}`}
       action={choice === 'move' ? 'Move job' : 'Drop job'}
       isDangerous={choice === 'drop'}
-      isReady={deadLetterTopic !== ''}
+      obstacle={deadLetterTopic === '' ? 'Enter the dead-letter topic.' : null}
       run={async () => {
         const json = { topic, partition, offset, deadLetterTopic }
         await ask(api.groups[':id']['skip-job'].$post({ param: { id }, json }))

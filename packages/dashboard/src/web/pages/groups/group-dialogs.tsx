@@ -1,8 +1,9 @@
 import { useState } from 'preact/hooks'
 import type { GroupDetails, OffsetMove, OffsetReset } from '../../../api/groups.ts'
 import { api, ask, useAnswer } from '../../client.ts'
-import { Dialog, Note } from '../../components/dialog.tsx'
+import { Dialog, firstOf, Note } from '../../components/dialog.tsx'
 import { InputField, SelectField } from '../../components/inputs.tsx'
+import { OffsetsNote } from '../../components/offsets-note.tsx'
 import { Table } from '../../components/table.tsx'
 import { count, counted } from '../../format.ts'
 import { go } from '../../location.ts'
@@ -61,7 +62,11 @@ export function ResetOffsets({ group }: { group: GroupDetails }) {
     <Dialog
       title={`Reset the offsets of ${id}`}
       action="Reset offsets"
-      isReady={moves.length > 0}
+      obstacle={firstOf(
+        topic === '' && 'The group has no offsets to reset.',
+        at === null && (to === 'time' ? 'Choose a time.' : 'Enter a number.'),
+        moves.length === 0 && 'The preview must succeed first.',
+      )}
       run={async () => {
         await move(false)
         return `Reset the offsets of ${id}`
@@ -101,9 +106,6 @@ export function ResetOffsets({ group }: { group: GroupDetails }) {
         />
       )}
       {problem !== '' ? <p class="problem">{problem}</p> : null}
-      {problem === '' && at === null ? (
-        <p class="soft">{to === 'time' ? 'Choose a time.' : 'Enter a number.'}</p>
-      ) : null}
       {moves.length === 0 ? null : <Preview moves={moves} />}
     </Dialog>
   )
@@ -145,6 +147,7 @@ function Preview({ moves }: { moves: readonly OffsetMove[] }) {
   return (
     <>
       <p>{isQueue ? jobsInWords(moves) : recordsInWords(moves)}</p>
+      {isQueue ? null : <OffsetsNote subject="Records are" />}
       <div class="preview">
         <Table
           isPlain
@@ -169,7 +172,9 @@ export function DeleteGroup({ group: { id, members } }: { group: GroupDetails })
       title={`Delete ${id}?`}
       action="Delete group"
       isDangerous
-      isReady={members.length === 0}
+      obstacle={
+        members.length > 0 ? `The group has ${counted(members.length, 'member')}. Stop them first.` : null
+      }
       run={async () => {
         await ask(api.groups[':id'].$delete({ param: { id } }))
         go('/groups')
@@ -177,9 +182,8 @@ export function DeleteGroup({ group: { id, members } }: { group: GroupDetails })
       }}
     >
       <p>
-        {members.length > 0
-          ? `The group has ${counted(members.length, 'member')}. Stop them first.`
-          : 'Its committed offsets are deleted. A consumer with this group ID then starts as auto.offset.reset says.'}
+        Its committed offsets are deleted. A consumer with this group ID then starts as auto.offset.reset
+        says.
       </p>
     </Dialog>
   )

@@ -7,11 +7,13 @@ import { EventStrip } from '../../components/event-strip.tsx'
 import { catchUpOf, LagTrend, StatusBadge, timeLagOf } from '../../components/group-status.tsx'
 import { Lines } from '../../components/lines.tsx'
 import { LongName, ShortenedName } from '../../components/long-name.tsx'
+import { OffsetsNote } from '../../components/offsets-note.tsx'
 import { Empty, Figures, PageHead, Problem, RequestState, Scroll } from '../../components/page.tsx'
 import { Table } from '../../components/table.tsx'
 import { count, countAtLeast, rate, span } from '../../format.ts'
 import {
   isPartial,
+  oldestOf,
   readBy,
   reasonsOf,
   slowestMember,
@@ -107,16 +109,17 @@ export function useGroupHistory(id: string): Asked<PastGroup> {
 function Reasons({ group }: { group: GroupDetails }) {
   const chosen = range.value
   const history = useGroupHistory(group.id)
+  const subscribed = subscribedOf(group)
+  const lag = sumOf(subscribed)
+  // The monitor's sample is some seconds older than the partitions, so both figures come from the partitions.
+  const oldestMs = lag === 0 && !isPartial(subscribed) ? nowMs.value : oldestOf(subscribed)
   const { look } = group
   return (
     <>
       <Figures
         figures={{
-          [group.isQueue ? 'Unfinished jobs' : 'Lag']: countAtLeast(
-            (group.isQueue ? undefined : look?.lag) ?? sumOf(subscribedOf(group)),
-            isPartial(subscribedOf(group)),
-          ),
-          'Time lag': !look?.lag && isPartial(subscribedOf(group)) ? '–' : timeLagOf(look),
+          [group.isQueue ? 'Unfinished jobs' : 'Lag']: countAtLeast(lag, isPartial(subscribed)),
+          'Time lag': oldestMs !== null ? span(nowMs.value - oldestMs) : lag === 0 ? '–' : timeLagOf(look),
           Trend: <LagTrend look={look} />,
           'Catches up': catchUpOf(look),
           Members: count(group.members.length),
@@ -279,6 +282,9 @@ function Details({ group }: { group: GroupDetails }) {
             </tbody>
           </table>
         </Scroll>
+      )}
+      {group.isQueue || sumOf(group.partitions) === 0 ? null : (
+        <OffsetsNote subject="From the next unread record on, lag is" />
       )}
       <h2>Members</h2>
       {group.members.length === 0 ? (

@@ -2,7 +2,7 @@ import type { GroupDetails, GroupPartition } from '../../../api/groups.ts'
 import type { RecordEvent, RecordView } from '../../../api/records.ts'
 import { api, ask, useAnswer } from '../../client.ts'
 import { ContentLine } from '../../components/content.tsx'
-import { Dialog, DialogButton } from '../../components/dialog.tsx'
+import { Dialog, DialogButton, firstOf } from '../../components/dialog.tsx'
 import { Problem } from '../../components/page.tsx'
 import { counted } from '../../format.ts'
 import { href } from '../../location.ts'
@@ -95,7 +95,10 @@ export function SkipRecord({ group, position }: { group: GroupDetails; position:
     <Dialog
       title={`Skip a record of ${topic}-${partition}`}
       action="Skip record"
-      isReady={record !== null && members.length === 0}
+      obstacle={firstOf(
+        members.length > 0 && 'Kafka moves only the offsets of an empty group.',
+        record === null && 'No record to skip has been found.',
+      )}
       run={async () => {
         const { offset } = record!
         await ask(api.groups[':id'].skip.$post({ param: { id }, json: { topic, partition, offset } }))

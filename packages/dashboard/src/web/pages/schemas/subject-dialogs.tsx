@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { CompatibilityLevel, SchemaDraft } from '../../../api/schemas.ts'
 import { api, ask } from '../../client.ts'
-import { Dialog } from '../../components/dialog.tsx'
+import { Dialog, firstOf, unchanged } from '../../components/dialog.tsx'
 import { CodeField, SelectField, TextField } from '../../components/inputs.tsx'
 import { go, href } from '../../location.ts'
 
@@ -32,12 +32,14 @@ export function CreateSubject() {
     <Dialog
       title="Create a subject"
       action="Create subject"
-      isReady={subject !== '' && text.trim() !== ''}
+      obstacle={firstOf(subject === '' && 'Enter a name.', text.trim() === '' && 'Enter the schema.')}
       run={async () => {
-        // The registry would add a version to an existing subject.
-        if ((await ask(api.schemas.$get())).includes(subject))
-          throw new Error(`${subject} already exists. To add a version, open it and choose Change schema.`)
-        await ask(api.schemas[':subject'].$post({ param: { subject }, json: { type, text, references: [] } }))
+        await ask(
+          api.schemas[':subject'].$post({
+            param: { subject },
+            json: { type, text, references: [], basedOn: 0 },
+          }),
+        )
         go(href(['schemas', subject]))
         return `${subject} is created`
       }}
@@ -67,7 +69,7 @@ export function SetCompatibility({ subject, current }: { subject: string; curren
     <Dialog
       title={`Compatibility of ${subject}`}
       action="Save"
-      isReady={level !== current}
+      obstacle={level === current ? unchanged : null}
       run={async () => {
         await ask(api.schemas[':subject'].$patch({ param: { subject }, json: { level } }))
         return `The compatibility of ${subject} is ${level}`

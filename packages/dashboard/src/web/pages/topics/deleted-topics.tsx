@@ -2,6 +2,7 @@ import { useState } from 'preact/hooks'
 import type { DeletedTopic, DeletedTopics } from '../../../api/topics.ts'
 import { type Asked, api, ask, useAnswer } from '../../client.ts'
 import { Dialog, DialogButton } from '../../components/dialog.tsx'
+import { Checkbox } from '../../components/inputs.tsx'
 import { Empty, Problem, RequestState } from '../../components/page.tsx'
 import { Table } from '../../components/table.tsx'
 import { bytes, count, counted, dateTime, span } from '../../format.ts'
@@ -90,9 +91,10 @@ function DeletedTopicTable({ value, error, onNotices }: Asked<DeletedTopics> & N
 }
 
 function Undelete({ name, topicId, partitions, onNotices }: DeletedTopic & NoticeHandler) {
+  const [isPartial, setPartial] = useState(false)
   const run = async () => {
     const { notices } = await ask(
-      api['deleted-topics'][':name'].undelete.$post({ param: { name }, json: { topicId } }),
+      api['deleted-topics'][':name'].undelete.$post({ param: { name }, json: { topicId, isPartial } }),
     )
     onNotices(notices)
     return `${name} is restored`
@@ -103,6 +105,11 @@ function Undelete({ name, topicId, partitions, onNotices }: DeletedTopic & Notic
         The topic comes back with {counted(partitions, 'partition')}, its records, its configuration and the
         committed offsets of its consumer groups.
       </p>
+      <Checkbox
+        label="Allow lost partitions: those that no live broker has come back without their records"
+        checked={isPartial}
+        onChange={setPartial}
+      />
     </Dialog>
   )
 }

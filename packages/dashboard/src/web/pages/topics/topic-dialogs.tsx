@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks'
 import type { TopicDetails, TopicSetting } from '../../../api/topics.ts'
 import { api, ask } from '../../client.ts'
-import { Dialog, Field } from '../../components/dialog.tsx'
+import { Dialog, Field, firstOf, unchanged } from '../../components/dialog.tsx'
 import { useLossWarning } from '../../components/loss-warning.ts'
 import { count, counted } from '../../format.ts'
 import { go, href } from '../../location.ts'
@@ -26,7 +26,10 @@ export function CreateTopic() {
     <Dialog
       title="Create a topic"
       action="Create topic"
-      isReady={name !== ''}
+      obstacle={firstOf(
+        name === '' && 'Enter a name.',
+        !(partitions >= 1) && 'A topic needs at least one partition.',
+      )}
       run={async () => {
         const json = {
           name,
@@ -88,8 +91,8 @@ export function DeleteTopic({ topic }: { topic: TopicDetails }) {
       }}
     >
       <p>
-        {counted(partitions.length, 'partition')} with {recordsIn(topic)} will be deleted from all brokers.
-        This cannot be undone, unless the brokers keep deleted topics.
+        {counted(partitions.length, 'partition')} with up to {recordsIn(topic)} will be deleted from all
+        brokers. This cannot be undone, unless the brokers keep deleted topics.
       </p>
     </Dialog>
   )
@@ -108,8 +111,8 @@ export function EmptyTopic({ topic }: { topic: TopicDetails }) {
       }}
     >
       <p>
-        {recordsIn(topic)} will be deleted. The topic and its configuration stay, and offsets continue from
-        where they are. This cannot be undone.
+        Up to {recordsIn(topic)} will be deleted. The topic and its configuration stay, and offsets continue
+        from where they are. This cannot be undone.
       </p>
     </Dialog>
   )
@@ -131,7 +134,7 @@ export function AddPartitions({ topic }: { topic: TopicDetails }) {
     <Dialog
       title={`Add partitions to ${topic.name}`}
       action="Add partitions"
-      isReady={partitions > now}
+      obstacle={partitions > now ? null : `Enter a number above ${count(now)}.`}
       run={async () => {
         await ask(api.topics[':name'].$patch({ param: { name: topic.name }, json: { partitions } }))
         return `${topic.name} has ${partitions} partitions`
@@ -171,7 +174,7 @@ export function ChangeSetting({ topic, setting }: { topic: string; setting: Topi
     <Dialog
       title={name}
       {...warning.dialog}
-      isReady={value !== (setting.value ?? '')}
+      obstacle={value === (setting.value ?? '') ? unchanged : null}
       run={async () => {
         await change(value === '' ? null : value)
         return value === '' ? `${name} is back to the broker default` : `${name} is ${value}`

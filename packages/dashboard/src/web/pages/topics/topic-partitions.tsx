@@ -34,7 +34,7 @@ export function Partitions({ topic }: { topic: TopicDetails }) {
           hasRemote && ['In remote storage up to', row => lastOffset(row.remote), 'number wide'],
           ['End offset', row => count(row.end), 'number'],
           [
-            'Share',
+            'Share of offsets',
             row => (total === 0 || row.end === null ? '–' : percent(recordsIn(row) / total)),
             'number',
           ],
@@ -116,7 +116,8 @@ function KeyTable({ topic }: { topic: string }) {
   return (
     <>
       <p class="soft">
-        {counted(distinct, 'distinct key')} in a sample of {counted(sampled, 'record')}.
+        {counted(distinct, 'distinct key')} in a sample of {counted(sampled, 'record')}. Records of aborted
+        and open transactions do not count.
         {skippedPartitions === 0 ? '' : ` It leaves out ${counted(skippedPartitions, 'partition')}.`}
         {isMasked ? ' Keys are hidden, because this topic has masked fields.' : ''}
       </p>

@@ -98,5 +98,5 @@ function findingOf(remark: Remark): string {
     return `partition ${remark.partition} has ${percent(remark.share)} of the records, though there are ${count(remark.partitions)} partitions`
   return remark.records === 0
     ? 'it is empty'
-    : `it has ${counted(remark.records, 'record')}, none newer than 7 days`
+    : `it has up to ${counted(remark.records, 'record')}, none newer than 7 days`
 }

@@ -72,18 +72,16 @@ export function Topic({ name, view }: { name: string; view: string }) {
 
 function summaryOf({ partitions }: TopicDetails): string {
   const known = partitions.filter(({ start, end }) => start !== null && end !== null)
-  const records = counted(
-    known.reduce((sum, { start, end }) => sum + end! - start!, 0),
-    'record',
-  )
+  const total = known.reduce((sum, { start, end }) => sum + end! - start!, 0)
+  const records = counted(total, 'record')
   const unavailable = partitions.length - known.length
   const content =
     unavailable === 0
-      ? `${records} in ${counted(partitions.length, 'partition')}`
-      : `${unavailable} of ${counted(partitions.length, 'partition')} unavailable${known.length === 0 ? '' : `, ${records} in the rest`}`
+      ? `${total === 0 ? records : `Up to ${records}`} in ${counted(partitions.length, 'partition')}`
+      : `${unavailable} of ${counted(partitions.length, 'partition')} unavailable${known.length === 0 ? '' : `, up to ${records} in the rest`}`
   const replicas = partitions[0]?.replicas.length ?? 0
   const size = partitions.every(({ sizeBytes }) => sizeBytes !== null)
     ? `, ${bytes(partitions.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0))}`
     : ''
-  return `${content}, replication factor ${replicas}${size}`
+  return `${content}${total === 0 ? '' : ' (counted by offsets)'}, replication factor ${replicas}${size}`
 }

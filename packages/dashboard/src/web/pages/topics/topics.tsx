@@ -5,6 +5,7 @@ import { DialogButton } from '../../components/dialog.tsx'
 import { OnlyOwnTopics } from '../../components/first-steps.tsx'
 import { ParamCheckbox } from '../../components/inputs.tsx'
 import { Badge } from '../../components/mark.tsx'
+import { OffsetsNote } from '../../components/offsets-note.tsx'
 import { Empty, Loading, PageHead, Problem, Tabs } from '../../components/page.tsx'
 import { SearchBox } from '../../components/search-box.tsx'
 import { NameLink } from '../../components/table.tsx'
@@ -102,6 +103,7 @@ function TopicList() {
         />
       </table>
       {page === null && problem === null ? <Loading /> : null}
+      {page?.found ? <OffsetsNote subject="Records are" /> : null}
       {page?.found === 0 ? (
         <Empty>
           {page.total === 0 ? (

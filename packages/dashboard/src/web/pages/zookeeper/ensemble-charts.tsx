@@ -18,9 +18,6 @@ export function EnsembleCharts({ charts, error }: { charts: PastCharts | null; e
   const samples = charts?.samples.filter(({ ts }) => ts >= since) ?? []
   const stepSeconds = Math.max(liveStepSeconds, (charts?.stepMs ?? 0) / 1000)
   const refusesMntr = live.value?.servers.some(({ metrics }) => metrics?.error?.includes('mntr is not in'))
-  const whenMissing = refusesMntr
-    ? 'The servers do not report this. Add mntr to 4lw.commands.whitelist in zoo.cfg.'
-    : 'No data. The servers handled no requests in that time.'
   const chart = (
     title: string,
     pick: (sample: Sample) => number | null,
@@ -36,7 +33,11 @@ export function EnsembleCharts({ charts, error }: { charts: PastCharts | null; e
         lines={names.map((name, at) => [name, lines[at]])}
         format={format}
         concerns={concerns}
-        whenMissing={whenMissing}
+        whenMissing={
+          refusesMntr
+            ? 'The servers do not report this. Add mntr to 4lw.commands.whitelist in zoo.cfg.'
+            : 'No data. The servers have reported no such measurement for that time.'
+        }
       />
     )
   }

@@ -1,7 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ImportResult, ZnodeCopy, ZnodeView } from '../../../api/znodes.ts'
 import { api, ask, Refused, useAnswer } from '../../client.ts'
-import { Dialog, Field } from '../../components/dialog.tsx'
+import { Dialog, Field, firstOf, unchanged } from '../../components/dialog.tsx'
 import { Differences } from '../../components/differences.tsx'
 import { Checkbox, CodeField, TextField } from '../../components/inputs.tsx'
 import { counted } from '../../format.ts'
@@ -51,12 +51,15 @@ export function EditZnode({ znode }: { znode: ZnodeView }) {
   const { path, data } = znode
   const [text, setText] = useState(textOf(znode))
   const { other, save } = useSaving(znode)
-  const obstacle = data !== null && 'base64' in data ? 'binary' : data?.cut === undefined ? null : 'too large'
+  const unfit = data !== null && 'base64' in data ? 'binary' : data?.cut === undefined ? null : 'too large'
   return (
     <Dialog
       title={`Edit ${path}`}
       action={other === undefined ? 'Save' : other === null ? 'Create it again' : 'Replace their version'}
-      isReady={obstacle === null && text !== textOf(znode)}
+      obstacle={firstOf(
+        unfit !== null && `The data is ${unfit} and cannot be edited as text.`,
+        text === textOf(znode) && unchanged,
+      )}
       run={async () => {
         await save(base =>
           base === null
@@ -70,11 +73,7 @@ export function EditZnode({ znode }: { znode: ZnodeView }) {
         return `${path} is saved`
       }}
     >
-      {obstacle === null ? (
-        <CodeField label="Data" rows={14} value={text} onInput={setText} />
-      ) : (
-        <p>The data is {obstacle} and cannot be edited as text.</p>
-      )}
+      {unfit === null ? <CodeField label="Data" rows={14} value={text} onInput={setText} /> : null}
       {other ? (
         <OtherVersion theirs={textOf(other)} yours={text} />
       ) : (
@@ -91,9 +90,14 @@ export function EditZnode({ znode }: { znode: ZnodeView }) {
 async function recreate({ path, acl, stat }: ZnodeView, text: string): Promise<void> {
   if (acl === null || stat.owner !== null)
     throw new Error(`${path} was ephemeral, or its ACL is unknown, so the dashboard cannot create it again.`)
-  const { created } = await ask(
-    api.znodes.import.$post({ json: { znodes: [{ path, text, acl }], replaces: false, isPreview: false } }),
-  )
+  const create = (isPreview: boolean) =>
+    ask(api.znodes.import.$post({ json: { znodes: [{ path, text, acl }], replaces: false, isPreview } }))
+  const [parent] = (await create(true)).parents ?? []
+  if (parent !== undefined)
+    throw new Error(
+      `Nothing was saved, because ${parent} was deleted too. Restore it from its history first.`,
+    )
+  const { created } = await create(false)
   if (created === 0) throw new Refused(409, `${path} exists`)
 }
 
@@ -105,7 +109,10 @@ export function CreateZnode({ parent }: { parent: string }) {
     <Dialog
       title={`Add a child to ${parent}`}
       action="Create"
-      isReady={/^[^/]+$/.test(name)}
+      obstacle={firstOf(
+        name === '' && 'Enter a name.',
+        name.includes('/') && 'A name cannot contain a slash. Create one level at a time.',
+      )}
       run={async () => {
         await ask(api.znodes.$post({ json: { path, data } }))
         go(href(['zookeeper', 'tree'], { path }))
@@ -147,6 +154,8 @@ export function DeleteZnode({ path }: { path: string }) {
   )
 }
 
+const aclEntry = /^([a-z0-9]+):(.*):([cdrwa]+)$/
+
 function aclTextOf({ acl }: ZnodeView): string {
   return (acl ?? []).map(({ scheme, id, permissions }) => `${scheme}:${id}:${permissions}`).join('\n')
 }
@@ -156,17 +165,21 @@ export function ChangeAcl({ znode }: { znode: ZnodeView }) {
   const [text, setText] = useState(aclTextOf(znode))
   const { other, save } = useSaving(znode)
   const entries = text.split('\n').filter(line => line.trim() !== '')
+  const malformed = entries.find(line => !aclEntry.test(line.trim()))
   const parsed = entries.flatMap(line => {
-    const [, scheme, id, permissions] = /^([a-z0-9]+):(.*):([cdrwa]+)$/.exec(line.trim()) ?? []
+    const [, scheme, id, permissions] = aclEntry.exec(line.trim()) ?? []
     return scheme === undefined ? [] : { scheme, id: id!, permissions: permissions! }
   })
   return (
     <Dialog
       title={`Who may use ${path}`}
       action={other ? 'Replace their version' : 'Save'}
-      isReady={
-        parsed.length > 0 && parsed.length === entries.length && text !== aclTextOf(znode) && other !== null
-      }
+      obstacle={firstOf(
+        other === null && 'The znode no longer exists.',
+        entries.length === 0 && 'An ACL needs at least one entry.',
+        malformed !== undefined && `“${malformed}” is not written like world:anyone:cdrwa.`,
+        text === aclTextOf(znode) && unchanged,
+      )}
       run={async () => {
         await save(base => {
           const { aclVersion, created } = base!.stat
@@ -221,7 +234,7 @@ export function ImportZnodes() {
     <Dialog
       title="Import znodes"
       action="Import"
-      isReady={znodes.length > 0}
+      obstacle={znodes.length === 0 ? 'Choose a file with znodes.' : null}
       run={async () => inWords(await run(false))}
     >
       <Field label="File" hint="An export of this page, one znode a line">
@@ -233,10 +246,14 @@ export function ImportZnodes() {
   )
 }
 
-function inWords({ created, replaced, kept, withoutAcl }: ImportResult): string {
+function inWords({ created, replaced, kept, withoutAcl, parents }: ImportResult): string {
   const open =
     withoutAcl === 0
       ? ''
       : `. The file has no ACLs for ${counted(withoutAcl, 'new znode')}, which everybody may read and change`
-  return `${counted(created, 'znode')} new, ${replaced} replaced, ${kept} left as they are${open}`
+  const above =
+    parents === undefined
+      ? ''
+      : `. These missing parents are created too, empty and open to everybody: ${parents.join(', ')}`
+  return `${counted(created, 'znode')} new, ${replaced} replaced, ${kept} left as they are${open}${above}`
 }

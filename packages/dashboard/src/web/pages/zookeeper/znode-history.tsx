@@ -1,6 +1,6 @@
 import type { ZnodeDifference, ZnodePast, ZnodeVersion } from '../../../api/znodes.ts'
 import { api, ask, useAnswer } from '../../client.ts'
-import { Dialog, DialogButton } from '../../components/dialog.tsx'
+import { Dialog, DialogButton, firstOf } from '../../components/dialog.tsx'
 import { Differences } from '../../components/differences.tsx'
 import { Problem, RequestState } from '../../components/page.tsx'
 import { bytes, count, counted, dateTime, hexDump } from '../../format.ts'
@@ -100,7 +100,10 @@ function Restore({ change: { path, zxid, ts, after } }: { change: Change }) {
     <Dialog
       title={`Restore ${path}?`}
       action="Restore"
-      isReady={plan !== null && plan.total > 0}
+      obstacle={firstOf(
+        plan === null && 'The preview must succeed first.',
+        plan?.total === 0 && 'The znode is in that state already.',
+      )}
       run={async () => {
         const { total, notices } = await restore(false)
         return [`${counted(total, 'znode')} restored`, ...notices].join('. ')

@@ -1,7 +1,7 @@
 import { ownerInWords } from '@vivarium/monitor/internal'
 import { useEffect, useState } from 'preact/hooks'
 import type { ZnodeView } from '../../../api/znodes.ts'
-import { api, ask, changed, listen, useAnswer, useSearch } from '../../client.ts'
+import { api, ask, changed, repeat, useAnswer, useSearch } from '../../client.ts'
 import { ContentBlock } from '../../components/content.tsx'
 import { DialogButton, Note, openDialog } from '../../components/dialog.tsx'
 import { Empty, Fact, Problem, RequestState } from '../../components/page.tsx'
@@ -12,12 +12,14 @@ import { ZnodeChanges } from './znode-changes.tsx'
 import { ChangeAcl, CreateZnode, DeleteZnode, EditZnode, ImportZnodes } from './znode-dialogs.tsx'
 import { ZnodeHistory } from './znode-history.tsx'
 
+const checkEveryMs = 1_000
+
 const to = (path: string) => href(['zookeeper', 'tree'], path === '/' ? {} : { path })
 const below = (path: string, name: string) => (path === '/' ? `/${name}` : `${path}/${name}`)
 
 /**
  * The znode browser: the selected znode's children on the left, and its data on the right. Changes appear
- * immediately.
+ * within a second.
  */
 export function Znodes() {
   const path = param('path', '/')
@@ -27,7 +29,7 @@ export function Znodes() {
     error,
     isMissing,
   } = useSearch(path, filter, () => ask(api.znodes.$get({ query: { path, filter } })))
-  useEffect(() => listen(api.znodes.watch.$url({ query: { path } }), { change: changed }), [path])
+  useEffect(() => reloadOnChange(path), [path])
   return (
     <>
       <Path path={path} />
@@ -47,6 +49,20 @@ export function Znodes() {
       )}
     </>
   )
+}
+
+/** Polls, because a stream for each tab would use up the browser's six connections. Returns the function that stops. */
+function reloadOnChange(path: string): () => void {
+  let known: string | null | undefined
+  return repeat(checkEveryMs, async signal => {
+    // The request for the znode itself shows errors. It is repeated when they begin and when they end.
+    const { revision } = await ask(api.znodes.revision.$get({ query: { path } })).catch(() => ({
+      revision: '',
+    }))
+    if (signal.aborted || revision === known) return
+    known = revision
+    changed()
+  })
 }
 
 /** The path, with a link to each ancestor. */
