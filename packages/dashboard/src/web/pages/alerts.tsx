@@ -250,8 +250,12 @@ export function Place({ alert }: { alert: Alert }) {
   const { group } = subjectsOf(alert)
   return (
     <>
-      {' · '}
-      {seesLogs.value ? <a href={logOf(alert)}>Log of that moment</a> : null}
+      {seesLogs.value ? (
+        <>
+          {' · '}
+          <a href={logOf(alert)}>Log of that moment</a>
+        </>
+      ) : null}
       {group === undefined ? null : (
         <>
           {' · '}
