@@ -39,7 +39,7 @@ test('doctor fails while records cannot be repaired', async () => {
   assert.doesNotMatch((await doctor()).stdout, /damaged/)
 })
 
-test('doctor fails while the dashboard or the monitor rejects a changed file', async () => {
+test('doctor fails while a server rejects a changed file', async () => {
   await using cluster = await startCluster()
   const alert = (rule: string, part: string) => ({
     key: rule + part,
@@ -55,10 +55,12 @@ test('doctor fails while the dashboard or the monitor rejects a changed file', a
     alert('UsersFileRejected', 'users'),
     alert('MonitorDegraded', 'settings'),
     alert('MonitorDegraded', 'canary'),
+    alert('CertificateRejected', 'stores'),
   ])
   const { stdout } = await runCommand('doctor', [cluster.bootstrapServers.join()])
   assert.deepEqual(stdout.match(/^. .*: about .*/gm), [
     '✘ dashboard: about users',
     '✘ monitor: about settings',
+    '✘ certificates: about stores',
   ])
 })

@@ -8,7 +8,7 @@ import type { LogRecord } from '../../src/records.ts'
 import { logPatterns } from '../../src/rules/logs/log-patterns.ts'
 import { rules } from '../../src/rules/rules.ts'
 import { changes, failure } from '../changes.ts'
-import { recordedEntry } from '../log-lines.ts'
+import { recordedEntry, recordedLines } from '../log-lines.ts'
 import { broker, diskWith, type Scene, Story, servers, startMs } from '../scenes.ts'
 
 const down = { role: 'down', values: {}, error: 'refused' } as const
@@ -82,8 +82,9 @@ const scenes: Record<string, Scene> = {
   UnrecoverableError: values({ unrecoverable_error_count: 1 }),
   ZxidRollover: values({ zxid_counter: 2 ** 32 - 5 }),
   ServerDiskFull: values({ disk_total_bytes: 100, disk_free_bytes: 5 }),
-  ...Object.fromEntries(Object.keys(logPatterns).map(name => [name, logged(name)])),
+  ...Object.fromEntries(Object.keys(recordedLines).map(name => [name, logged(name)])),
   ElectionNoise: { logs: Array(10).fill(recordedEntry('ElectionNoise')) },
+  CertificateRejected: { logs: [{ level: 'ERROR', message: 'The old certificates stay in use: no key' }] },
   LogLevelQuiet: { logs: [{ level: 'WARN', message: 'The log level hides INFO lines from a monitor' }] },
   LargeRequests: { rising: { large_requests_rejected: 1 } },
   TopicWritesFail: { brokers: { clientFailures: [failure({})] } },
@@ -265,6 +266,7 @@ test('every rule has a test scenario in this file', () => {
 /** Messages in which Vivarium's servers differ from Apache's. */
 const ownWords: Record<string, string> = {
   TooManyConnections: 'Too many connections from /10.0.0.9 - max is 60',
+  CertificateRejected: 'The old certificate of listener SSL stays in use: the key does not match',
   DigestMismatch: 'Digests are not matching. Value is Zxid. 0x2',
   QuotaExceeded: 'Quota exceeded: /a [current count=5, softCountLimit=4]',
   ForeignBytes: 'Len error. A message from /10.0.0.9:80 with advertised length of 1195725856 is either …',

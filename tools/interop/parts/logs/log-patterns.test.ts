@@ -214,5 +214,7 @@ test('a server logs the expected message when its snapshot and its log do not ma
 })
 
 test('every pattern has appeared in a log', { skip }, () => {
-  assert.deepEqual(Object.keys(recorded).sort(), Object.keys(logPatterns).sort())
+  // Only Vivarium's servers write the message of CertificateRejected.
+  const ofApache = Object.keys(logPatterns).filter(name => name !== 'CertificateRejected')
+  assert.deepEqual(Object.keys(recorded).sort(), ofApache.sort())
 })

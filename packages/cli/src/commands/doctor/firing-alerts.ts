@@ -6,7 +6,7 @@ import { type Finding, problem, some, warning } from './finding.ts'
 
 const damageRule = 'RecordsDamaged'
 const jobRules = ['JobsDropped', 'NewDeadLetters']
-const rules = [...jobRules, damageRule, rejectedUsersAlert, 'MonitorDegraded']
+const rules = [...jobRules, damageRule, rejectedUsersAlert, 'MonitorDegraded', 'CertificateRejected']
 /** A firing alert is among the newest records, and a topic of the same name in a cluster without a monitor may be huge. */
 const maxRecords = 10_000
 
@@ -52,9 +52,9 @@ function examineRejection({ rule, labels, annotations }: Partial<AlertRecord>): 
         'correct the file; `vivarium doctor <users file>` says what is wrong',
       ),
     ]
-  if (rule !== 'MonitorDegraded' || labels?.part !== 'settings') return []
-  const [text, fix = 'correct alerts.json'] = annotations.summary.split('. Fix: ')
-  return [problem('monitor', text!, fix)]
+  const [text, fix = 'correct the file'] = annotations.summary.split('. Fix: ')
+  if (rule === 'CertificateRejected') return [problem('certificates', text!, fix)]
+  return rule === 'MonitorDegraded' && labels?.part === 'settings' ? [problem('monitor', text!, fix)] : []
 }
 
 function examineDamage(firing: readonly Partial<AlertRecord>[]): Finding[] {

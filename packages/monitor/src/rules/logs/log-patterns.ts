@@ -170,7 +170,7 @@ function blameQuota(finding: Finding, last: string, view: View): Finding {
   }
 }
 
-/** ZooKeeper's messages that deserve an alert, as Apache's servers write them. */
+/** Messages that deserve an alert. All but that of CertificateRejected are worded as Apache's servers write them. */
 export const logPatterns: Readonly<Record<string, LogPattern>> = {
   FsyncSlow: {
     entry: '"fsync-ing the write ahead log"',
@@ -464,6 +464,19 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     silencedBy: 'own process',
     advice:
       'Something other than a ZooKeeper client is connecting to the client port, such as a port scanner or a misconfigured load balancer.',
+  },
+  CertificateRejected: {
+    entry: '"The old certificate … stays in use"',
+    severity: 'warning',
+    // Servers try every ten seconds. One attempt may fall between the replacement of a key and that of its certificate.
+    atLeast: 3,
+    matches: message(/^The old certificates? (?:of listener \S+ )?stays? in use/),
+    summarize: (_, last) => `has rejected a changed key store or trust store. ${last}`,
+    causes: [],
+    impact: null,
+    silencedBy: 'own process',
+    advice:
+      'The server still presents its previous certificate, and still trusts everything that it trusted before. Correct the file before the next restart. `vivarium doctor` with the configuration file checks it.',
   },
   ErrorBurst: {
     entry: 'an entry of level ERROR or FATAL',
