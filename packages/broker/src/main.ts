@@ -174,7 +174,9 @@ async function servePages(broker: KafkaBroker, address: Address, shortages: () =
       notReadyBecause: () => broker.notReadyBecause(),
     }
     const setting = 'vivarium.http.allowed.hosts'
-    const allowedHosts = { setting, names: broker.settings.values[setting] }
+    // `vivarium watch` asks for the metrics under the name that the broker advertises.
+    const advertised = broker.settings.listeners.map(({ advertisedHost }) => advertisedHost)
+    const allowedHosts = { setting, names: [...broker.settings.values[setting], ...advertised] }
     const { port } = await serveOperatorPages({ ...address, allowedHosts }, pages, tls)
     log.info(
       `Metrics are at ${tls === null ? 'http' : 'https'}://${formatAddress({ ...address, port })}/metrics`,

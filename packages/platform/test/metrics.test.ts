@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { get as request } from 'node:http'
 import { connect } from 'node:net'
+import { hostname } from 'node:os'
 import { test } from 'node:test'
 import { until } from '../../test-support/src/until.ts'
 import { type Metric, prometheusText, Quantiles } from '../src/index.ts'
@@ -86,7 +87,14 @@ test('on loopback, the HTTP endpoints refuse the host name of another site', asy
     for (const host of ['site.example', 'localhost.site.example:80', '127.0.0.1.site.example'])
       for (const path of ['/metrics', '/health', '/ready', '/other'])
         assert.equal(await statusOf(local.port, path, host), 403, host + path)
-    for (const host of ['localhost:80', '127.0.0.1', '[::1]:80', '10.0.0.7:9080', 'proxy.example:443'])
+    for (const host of [
+      'localhost:80',
+      '127.0.0.1',
+      '[::1]:80',
+      '10.0.0.7:9080',
+      'proxy.example:443',
+      hostname(),
+    ])
       assert.equal(await statusOf(local.port, '/ready', host), 200, host)
     assert.equal(await statusOf(everywhere.port, '/ready', 'site.example'), 200)
     // The health checks of load balancers may have no Host header.

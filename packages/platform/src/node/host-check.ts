@@ -1,4 +1,5 @@
 import { isIP } from 'node:net'
+import { hostname } from 'node:os'
 import { isLoopback } from '../base/loopback.ts'
 
 /** Further names by which clients may call an HTTP listener on loopback, and the setting that lists them. */
@@ -12,7 +13,7 @@ export interface AllowedHosts {
  *
  * A web site can make its own name resolve to 127.0.0.1, and a browser on this machine then lets that site read the
  * listener's pages (DNS rebinding). Such a request carries the site's name. So a request with an IP address, or
- * without the header, as health checks and proxies send them, is harmless.
+ * without the header, as health checks and proxies send them, is harmless. So is one with this machine's own name.
  */
 export function hostRefusal(
   header: string | undefined,
@@ -21,7 +22,7 @@ export function hostRefusal(
 ): string | null {
   const name = withoutPort(header ?? '')
   if (name === '' || isLoopback(name) || isIP(name) !== 0) return null
-  if ([ownHost, ...(allowed?.names ?? [])].some(known => withoutPort(known) === name)) return null
+  if ([ownHost, hostname(), ...(allowed?.names ?? [])].some(known => withoutPort(known) === name)) return null
   const fix = allowed === undefined ? '' : `, or add ${name} to ${allowed.setting}`
   return `this listener is for this machine only, so it refuses the host name ${name}. Fix: use localhost${fix}`
 }
