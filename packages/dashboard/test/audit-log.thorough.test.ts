@@ -11,6 +11,7 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
+import { registryWith } from '../../test-support/src/schema-registry.ts'
 import { until } from '../../test-support/src/until.ts'
 import type { AuditEntry } from '../src/api/users.ts'
 import { sources } from '../src/server/live/monitor-topics.ts'
@@ -25,6 +26,7 @@ const producer = parts.adopt(new Producer(client), own => own.stop())
 const names = ['orders', 'letters', ...sources.map(({ topic }) => topic)]
 await admin.createTopics(names.map(name => ({ name, partitions: 1 })))
 const [tokenFile, auditFile] = [join(brokers.folder, 'token'), join(brokers.folder, 'audit.jsonl')]
+const registry = parts.adopt(await registryWith([]), own => own.close())
 const dashboard = new Dashboard(
   {
     cluster: 'vivarium',
@@ -33,7 +35,7 @@ const dashboard = new Dashboard(
     readOnly: false,
     bootstrapServers: brokers.bootstrap,
     servers: [{ name: 'server-1', address: brokers.zooKeeperConnect }],
-    schemaRegistry: 'http://127.0.0.1:1',
+    schemaRegistry: registry.url,
     asksForToken: true,
     tokenFile,
     auditFile,
