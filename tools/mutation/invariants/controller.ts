@@ -93,6 +93,12 @@ export const controller: Breaches = {
   ],
   'broker/src/controller/leader-election.ts': [
     {
+      right: "if (strategy.kind !== 'offline') return null",
+      wrong: "if (strategy.kind !== 'offline' && replicas.length > 1) return null",
+      test: 'broker/test/simulation/missing-volumes.thorough.test.ts',
+      title: 'to the empty replica alone waits',
+    },
+    {
       right: ', target.length),',
       wrong: ', replicas.length),',
       test: 'broker/test/simulation/recent-snapshots.thorough.test.ts',

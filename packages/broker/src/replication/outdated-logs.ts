@@ -3,7 +3,8 @@
  *
  * The broker registers as one that may lack records, so the controller removes it from every ISR that has another
  * member or an eligible replica. Where it is the last member, it refuses to lead until the controller has compared
- * the replicas (`controller/leader-choice.ts`). Apache's controllers compare nothing, so under them it leads at once.
+ * the replicas (`controller/leader-choice.ts`). Apache's controllers compare nothing, so under them
+ * it leads at once.
  *
  * Invariants, which make the doubt outlast restarts:
  * - A directory's generation is not raised while any of its logs is in doubt and assigned to this broker.

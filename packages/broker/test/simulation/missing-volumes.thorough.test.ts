@@ -187,6 +187,17 @@ test('under a controller that holds no survey, the empty replica leads at once',
   assert.equal(site.server(1).broker!.replicas.partition('t', 0)!.isLeader, true)
 })
 
+test('a reassignment to the empty replica alone waits, instead of deleting the other copies', async () => {
+  const site = await stoppedCluster()
+  site.unmount(1)
+  await site.boot(1, 2, 3)
+  await site.run(site.admin.alterPartitionReassignments([{ ...firstPartition, replicas: [1] }]))
+  await site.world.pass(5_000)
+  assert.equal(site.leader(), -1)
+  await site.electUncleanly()
+  assert.deepEqual(await site.read(), records)
+})
+
 test('a reassignment cannot be cancelled while the added replica has the only copy', async () => {
   const site = await scene(4)
   const { world, server, admin, run } = site

@@ -156,15 +156,13 @@ test('a graceful restart does not hide the crash, until the replica has led or c
   await site.untilInSync([1, 2, 3])
   assert.deepEqual(await site.read(), ['a=1', 'b=2'])
   const leader = site.state()!.leader
-  for (const id of [1, 2, 3].filter(id => id !== leader).concat(leader))
+  // Broker 1 has only caught up, and stops last but one, so that it is eligible.
+  for (const id of [leader === 2 ? 3 : 2, 1, leader]) await site.run(site.server(id).shutDown())
+  for (const id of [leader, 1]) {
+    await site.boot(id)
+    assert.equal(site.state()!.leader, id)
     await site.run(site.server(id).shutDown())
-  await site.boot(leader)
-  assert.equal(site.state()!.leader, leader)
-  await site.boot(1)
-  await site.untilInSync([1, leader])
-  await site.run(site.server(leader).shutDown())
-  await restart(site, 1)
-  assert.equal(site.state()!.leader, 1)
+  }
 })
 
 const setConfig = (site: Scene, configs: Record<string, string>) =>
