@@ -87,8 +87,9 @@ export const sections: Readonly<Record<string, string>> = {
   ZooKeeper: `Each znode holds 100 bytes. Pipelined workloads use 8 connections, with 64 requests in flight on each connection. To measure
 failover, each round starts a new ensemble, kills its leader with \`kill -9\`, and waits until another server is the leader.`,
   'Kafka: produce': `These workloads write to six partitions of a single broker. The lz4 rows count bytes before compression. "The disk alone" is a loop that
-appends the same batches to six files, and syncs each batch. With large batches, that rate bounds our broker, whereas a turn of one
-second mostly fits into Apache's page cache. So these ratios depend on the disk: with 1 MB batches, one that syncs 1,800 MB/s gave 0.91.`,
+appends batches to six files, and syncs each batch. With large batches, that rate bounds our broker, whereas a burst of one second mostly
+fits into Apache's page cache. So these ratios depend on the disk: with 1 MB batches, one that syncs 1,800 MB/s gave 0.91. The rows
+"until the disk has them" include the time in which the page cache is written, and there the disk alone gets batches of 1 MB.`,
   'Kafka: fetch': `The "64 KB" rows read batches of 16 KB over twelve connections. The "one batch" rows have the same limit, but larger batches and only six
 connections, so their rate depends more on the latency of a request.
 

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import type { NewTopic } from '@vivarium/kafka-client'
 import { type Codec, compressedBatch } from '../load/compressed-batch.ts'
 import { compileTlsLoad, runLoadProgram } from '../load/load-program.ts'
@@ -88,6 +89,23 @@ const syncedLoads = produceLoads
       topic: { name: `synced-${load.batchBytes}`, partitions, configs: { 'flush.messages': '1' } },
     }),
   )
+/**
+ * A turn of the loads above mostly fits into the page cache of a broker that does not sync. These loads last until the disk
+ * has everything. Their old segments are deleted late, because the kernel would never write a deleted file.
+ */
+const sustainedLoads = produceLoads
+  .filter(({ batchBytes }) => batchBytes === 16 * kb || batchBytes > 500 * kb)
+  .map(
+    (load): Load => ({
+      ...load,
+      name: `${load.name}, until the disk has them`,
+      topic: {
+        name: `sustained-${load.batchBytes}`,
+        partitions,
+        configs: { 'file.delete.delay.ms': '5000' },
+      },
+    }),
+  )
 const fetchLoads: readonly Load[] = [
   { name: 'fetch, 1 MB', op: 'fetch', batchBytes: 16 * kb, maxBytes: 1024 * kb, connections: 6 },
   { name: 'fetch, 64 KB', op: 'fetch', batchBytes: 16 * kb, maxBytes: 64 * kb, connections: 12 },
@@ -158,7 +176,7 @@ async function* compareSingleBrokers(options: Options): AsyncGenerator<Row> {
   const isWanted = ({ name }: Load) => options.isWanted(name)
   const withTls = tlsLoads.filter(isWanted)
   yield* compare(options, 1, [
-    ...[...produceLoads, ...syncedLoads, ...fetchLoads].filter(isWanted),
+    ...[...produceLoads, ...sustainedLoads, ...syncedLoads, ...fetchLoads].filter(isWanted),
     ...(withTls.length > 0 && compileTlsLoad() ? withTls : []),
   ])
 }
@@ -235,6 +253,7 @@ async function* compare(
       const before = servers.mainThreadSeconds()
       const seconds = what.op === 'fetch' ? secondsPerFetchTurn : secondsPerTurn[brokers]
       const loaded = await runLoad(cluster, what, acks, seconds)
+      if (sustainedLoads.includes(what)) loaded.seconds += secondsToSync()
       const figures = figuresOf(
         what,
         loaded,
@@ -242,12 +261,17 @@ async function* compare(
       )
       return what === loads.at(-1) ? [...figures, less(memoryRowOf(what), 'MB', servers.memoryMb())] : figures
     })
-    yield* await inRounds(
-      options,
-      syncedLoads.includes(what) ? { ...turns, [plainDisk]: diskTurn(what) } : turns,
-    )
+    if (syncedLoads.includes(what)) turns[plainDisk] = diskTurn(what)
+    if (sustainedLoads.includes(what)) turns[plainDisk] = diskTurn({ ...what, batchBytes: 1000 * kb })
+    yield* await inRounds(options, turns)
   }
   if (afterwards !== undefined) yield* await afterwards(withoutKraft(all))
+}
+
+function secondsToSync(): number {
+  const startMs = performance.now()
+  execFileSync('sync')
+  return (performance.now() - startMs) / 1000
 }
 
 function diskTurn({ name, batchBytes }: Load): Turn {
