@@ -74,6 +74,19 @@ test('an fsync that fails for lack of space is not retried', async t => {
   await assert.rejects(during(world, guarded.sync()), noSpace)
 })
 
+test('a quick write that finds no space is left to the write that can wait, but another error is not', async t => {
+  const { world, access, reserve } = await diskWithReserve()
+  const file = await during(world, access.disk.open('/kafka/other', 'read-write'))
+  const codes = ['ENOSPC', 'EIO']
+  file.writeNow = () => {
+    throw Object.assign(new Error('the write has failed'), { code: codes.shift() })
+  }
+  t.mock.method(access.disk, 'open', async () => file)
+  const guarded = await reserve.disk.open('/kafka/other', 'read-write')
+  assert.equal(guarded.writeNow!([Buffer.alloc(1)], 0), false)
+  assert.throws(() => guarded.writeNow!([Buffer.alloc(1)], 0), { code: 'EIO' })
+})
+
 test('the changes of a blocked replica keep their order, and its role is requested until that succeeds', async () => {
   const world = new World(1)
   const { clock } = world.machine('10.0.0.1').start()

@@ -19,7 +19,7 @@
  */
 import { join } from 'node:path'
 import type { Clock } from './clock.ts'
-import type { Disk } from './disk.ts'
+import type { Disk, DiskFile } from './disk.ts'
 import type { Log } from './log.ts'
 import { sleep } from './retry.ts'
 
@@ -252,6 +252,7 @@ export class DiskReserve {
           const write = file[name].bind(file)
           file[name] = (buffers, position) => guarded(() => write(buffers, position))
         }
+        if (file.writeNow !== undefined) file.writeNow = decliningWithoutSpace(file.writeNow.bind(file))
         return file
       },
       replaceFile: (path, content, options) => {
@@ -289,6 +290,18 @@ export class DiskReserve {
       throw error
     } finally {
       this.#waiting--
+    }
+  }
+}
+
+/** Leaves a write that finds no space to the file's `write`, which can wait. */
+function decliningWithoutSpace(writeNow: Required<DiskFile>['writeNow']): typeof writeNow {
+  return (buffers, position) => {
+    try {
+      return writeNow(buffers, position)
+    } catch (error) {
+      if (isOutOfSpace(error)) return false
+      throw error
     }
   }
 }

@@ -108,6 +108,12 @@ export interface DiskFile {
    */
   write(buffers: readonly Uint8Array[], position: number): Promise<void>
   /**
+   * Like `write`, but only if that needs no wait. If it returns false, the caller must `write` the same bytes. Not every
+   * implementation supports this.
+   * @internal
+   */
+  writeNow?(buffers: readonly Uint8Array[], position: number): boolean
+  /**
    * Like `write`, but resolves only when the bytes would survive a power loss. If the call rejects, do not
    * use the file any more.
    */

@@ -171,18 +171,40 @@ export const replication: Breaches = {
       title: 'another broker may have led',
     },
   ],
-  'broker/src/replication/announcements.ts': [
+  'log-storage/src/write-turns.ts': [
     {
-      right: '--group.unwrittenCount === 0',
-      wrong: '--group.unwrittenCount < 0',
-      test: 'broker/test/replication/announcements.unit.test.ts',
+      right: 'if (this.#unwrittenCount === 0)',
+      wrong: 'if (this.#unwrittenCount < 0)',
+      test: 'log-storage/test/write-turns.unit.test.ts',
       title: 'a lone write',
     },
     {
       right: 'after(maxDelayMs,',
       wrong: 'after(1_000,',
-      test: 'broker/test/replication/announcements.unit.test.ts',
+      test: 'log-storage/test/write-turns.unit.test.ts',
       title: 'only for a moment',
+    },
+  ],
+  'broker/src/replication/fetch-session.ts': [
+    {
+      right: 'this.#reading = null\n    this.#subscribeTo(partition)',
+      wrong: 'this.#reading = null',
+      test: 'broker/test/replication/fetch-sessions.unit.test.ts',
+      title: 'stays away',
+    },
+  ],
+  'broker/src/replication/fetch-sessions.ts': [
+    {
+      right: ' || session.isBusy',
+      wrong: '',
+      test: 'broker/test/replication/fetch-sessions.unit.test.ts',
+      title: 'one request at a time',
+    },
+    {
+      right: 'due.concat(named)',
+      wrong: 'named.concat(due)',
+      test: 'broker/test/replication/fetch-sessions.unit.test.ts',
+      title: 'read first',
     },
   ],
 }

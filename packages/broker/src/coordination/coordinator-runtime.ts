@@ -9,6 +9,7 @@ import {
 import { background, type Clock, type Log, sleep } from '@vivarium/platform'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { RecentTimes } from '../metrics/recent-times.ts'
+import { Deadline } from '../replication/acknowledgements.ts'
 import type { LeaderChange, ReplicaManager } from '../replication/replica-manager.ts'
 
 /**
@@ -160,7 +161,7 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
         leaderEpoch: at.epoch,
         records,
         acks,
-        timeoutMs: appendTimeoutMs,
+        deadline: new Deadline(this.#broker.clock, appendTimeoutMs),
         origin: 'coordinator',
       },
       { written: () => {}, settled: resolve },

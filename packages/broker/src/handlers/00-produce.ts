@@ -14,8 +14,8 @@ import type { RecordError } from '@vivarium/log-storage'
 import { background } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
 import { internalTopics } from '../metadata/topic-names.ts'
-import type { Appender } from '../replication/acknowledgements.ts'
-import type { AppendRequest } from '../replication/appends.ts'
+import { type Appender, Deadline } from '../replication/acknowledgements.ts'
+import type { AppendOutcome, AppendRequest } from '../replication/appends.ts'
 import { pipelinedHandler, type Reply, type RequestContext } from '../requests/handler.ts'
 import { staleReason } from '../requests/late-requests.ts'
 import { eachTopic, type Permission } from '../requests/permissions.ts'
@@ -62,7 +62,7 @@ export default pipelinedHandler(
       reply.release(true)
       return reply.close(staleReason)
     }
-    const produced = new ProducedRequest(broker, context, request.acks, reply)
+    const produced = new ProducedRequest(broker, context, request, reply)
     const joinsTransaction = context.apiVersion >= firstVersionThatAdds && request.transactionalId !== null
     if (joinsTransaction && broker.features.level('transaction.version') < 2) context.reconnect()
     const isAnonymous = request.transactionalId === null && request.topicData.some(hasTransactionalBatch)
@@ -84,6 +84,7 @@ export default pipelinedHandler(
 class ProducedRequest {
   readonly broker: Broker
   readonly responses: { name: string; partitionResponses: ProducedBatch[] }[] = []
+  readonly deadline: Deadline
   readonly #context: RequestContext
   readonly #acks: number
   readonly #reply: Reply<{ responses: ProducedRequest['responses'] }>
@@ -101,10 +102,11 @@ class ProducedRequest {
   constructor(
     broker: Broker,
     context: RequestContext,
-    acks: number,
+    { acks, timeoutMs }: ProduceRequest,
     reply: Reply<{ responses: ProducedRequest['responses'] }>,
   ) {
     this.broker = broker
+    this.deadline = new Deadline(broker.clock, timeoutMs)
     this.#context = context
     this.#acks = acks
     this.#reply = reply
@@ -195,21 +197,25 @@ class ProducedBatch implements Appender {
     this.request.batchSettled()
   }
 
-  /** Returns false if the batch is rejected; the response fields then hold the reason. */
-  append(request: AppendRequest): boolean {
-    this.recordCount = request.records.readInt32BE(recordCountAt)
-    this.sizeBytes = request.records.length
-    const outcome = this.request.broker.replicas.appends.begin(request, this)
-    if (outcome.errorCode !== errorCode.NONE) {
-      this.refuse(outcome.errorCode, outcome.errorMessage)
-      this.recordErrors = outcome.recordErrors
-      this.logStartOffset = outcome.logStartOffset
-      return false
-    }
+  /** Appends the batch when its records have been inspected. If it is rejected, the response fields hold the reason. */
+  append(appended: AppendRequest): void {
+    const { appends } = this.request.broker.replicas
+    this.recordCount = appended.records.readInt32BE(recordCountAt)
+    this.sizeBytes = appended.records.length
+    appends.whenInspected(appended, findings => {
+      appended.findings = findings
+      this.#take(appends.begin(appended, this))
+    })
+  }
+
+  #take(outcome: AppendOutcome): void {
+    const isRefused = outcome.errorCode !== errorCode.NONE
+    if (isRefused) this.refuse(outcome.errorCode, outcome.errorMessage)
+    this.recordErrors = outcome.recordErrors
     this.baseOffset = outcome.baseOffset
     this.logAppendTimeMs = outcome.logAppendTimeMs
     this.logStartOffset = outcome.logStartOffset
-    return true
+    if (isRefused) this.request.end()
   }
 
   refuse(code: number, message: string | null = null): void {
@@ -227,7 +233,7 @@ class ProducedBatch implements Appender {
 function append(
   batch: ProducedBatch,
   records: Buffer | null,
-  { acks, timeoutMs, transactionalId }: ProduceRequest,
+  { acks, transactionalId }: ProduceRequest,
   { apiVersion, clientId, reconnect }: RequestContext,
 ): void {
   const { request, topic, index } = batch
@@ -243,25 +249,28 @@ function append(
   // Some old clients send record batches in versions for message sets.
   const batches = isBatch(records) ? records : fromMessages(broker, records)
   if (typeof batches === 'number') return batch.refuse(batches)
-  const appended = { topic, partition: index, records: batches, acks, timeoutMs, origin: 'client' } as const
+  const appended: AppendRequest = {
+    topic,
+    partition: index,
+    records: batches,
+    acks,
+    deadline: request.deadline,
+    origin: 'client',
+    findings: null,
+  }
   const protocol = apiVersion >= firstVersionThatAdds ? 2 : 0
   const verdict = transactionalId === null ? null : verified(batch, batches, { transactionalId, protocol })
   request.begin()
+  if (verdict === null) return batch.append(appended)
   const refuseOrAppend = (code: number) => {
     // A client that connected before transaction protocol 2 was enabled may still expect this broker to add
     // the partition to the transaction. Make it reconnect, so that it fetches the current features.
     const isOutdated = protocol < 2 && broker.features.level('transaction.version') >= 2
     if (code === errorCode.INVALID_TXN_STATE && isOutdated) reconnect()
-    if (code === errorCode.NONE) {
-      broker.replicas.appends.whenInspected(appended, findings => {
-        if (!batch.append({ ...appended, findings })) request.end()
-      })
-    } else {
-      batch.refuse(produceError(code, apiVersion >= firstVersionWithAbortable))
-      request.end()
-    }
+    if (code === errorCode.NONE) return batch.append(appended)
+    batch.refuse(produceError(code, apiVersion >= firstVersionWithAbortable))
+    request.end()
   }
-  if (verdict === null) return refuseOrAppend(errorCode.NONE)
   background(verdict.then(refuseOrAppend), error => {
     broker.log.named('kafka.server.ReplicaManager').error(`Could not append to ${topic}-${index}`, error)
     refuseOrAppend(errorCode.UNKNOWN_SERVER_ERROR)

@@ -1,7 +1,8 @@
 import { errorCode, type FetchRequest, fetch } from '@vivarium/kafka-protocol'
 import type { Clock } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
-import type { FetchSession, SessionVerdict } from '../replication/fetch-sessions.ts'
+import type { FetchSession } from '../replication/fetch-session.ts'
+import type { SessionVerdict } from '../replication/fetch-sessions.ts'
 import { handler, type RequestContext } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 import type { ResponseMemory } from '../requests/response-memory.ts'
@@ -58,7 +59,7 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   const fetched = verdict.partitions.map(from => new FetchedPartition(broker, reader, from))
   const { expected } = broker.replicas.led
   const onExpected = (listener: () => void) => expected.onAdded(reader.replicaId, listener)
-  session?.catchUp.requested(nowMs)
+  session.catchUp.requested(nowMs)
   const limitBytes = limitOf(broker, request, reader)
   // A response cannot grow beyond its limit, so waiting for more than that would be pointless.
   const minBytes = Math.min(request.minBytes, limitBytes)
@@ -72,7 +73,7 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
       ? broker.settings.values['remote.fetch.max.wait.ms']
       : 0
     const readMs = clock.monotonicMs()
-    session?.catchUp.responded(catchUpBytes, readMs)
+    session.catchUp.responded(catchUpBytes, readMs)
     const lacksRoom = fetched.some(entry => entry.lacksRoom)
     const wantedMs = Math.max(request.maxWaitMs, remoteWaitMs, lacksRoom ? minRoomWaitMs : 0)
     const waitMs = expected.maxWaitMs(reader.replicaId, wantedMs, readMs)
@@ -86,10 +87,7 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
     if (!hasMoved) completedWaitMs = waitMs
     context.waitedMs += clock.monotonicMs() - readMs
     for (const entry of fetched) entry.recheck()
-    if (session === null) continue
-    const known = new Set(fetched.map(({ from }) => from))
-    for (const from of session.awake)
-      if (!known.has(from)) fetched.push(new FetchedPartition(broker, reader, from))
+    for (const from of session.takeDue()) fetched.push(new FetchedPartition(broker, reader, from))
   }
   for (const entry of fetched) {
     if (reader.wantsCommittedOnly) await entry.findAborted()
@@ -97,12 +95,10 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
     entry.count()
   }
   const response = respond(verdict, fetched, reader.usesIds)
-  for (const entry of fetched)
-    if (session !== null && entry.partition !== null && entry.isRead)
-      session.rest(entry.from, entry.partition, reader)
+  session.finish(fetched, reader)
   // A fetch session normally skips partitions without new records. If this broker may have lost its
   // leadership, check every partition in the next fetch, so that the consumer gets NOT_LEADER_OR_FOLLOWER.
-  if (reader.replicaId < 0 && broker.replicas.isolation.isPossible) session?.wakeAll()
+  if (reader.replicaId < 0 && broker.replicas.isolation.isPossible) session.markAllDue()
   return response
 })
 
@@ -144,7 +140,7 @@ function limitOf({ settings }: Broker, { maxBytes }: FetchRequest, { replicaId }
 async function readAll(
   fetched: readonly FetchedPartition[],
   limitBytes: number,
-  session: FetchSession | null,
+  session: FetchSession,
   memory: ResponseMemory,
 ): Promise<number> {
   const budgetBytes = Math.min(limitBytes, memory.fairBytes)
@@ -154,7 +150,7 @@ async function readAll(
     const { isCatchingUp } = entry
     // A partition that is skipped here does not starve, because the fetch session serves it first in the next
     // fetch.
-    const isLeftOut = isCatchingUp && session !== null && catchUpBytes >= session.catchUp.bytes
+    const isLeftOut = isCatchingUp && session.id !== 0 && catchUpBytes >= session.catchUp.bytes
     // The first batch of the response is sent even if it exceeds the size limits. Otherwise the reader could
     // never get past that batch (KIP-74). It waits only while clients have too many unread bytes.
     const reading = entry.read(isLeftOut ? 0 : leftBytes, leftBytes === budgetBytes, memory)
@@ -165,12 +161,8 @@ async function readAll(
   return catchUpBytes
 }
 
-function mustWait(
-  fetched: readonly FetchedPartition[],
-  minBytes: number,
-  session: FetchSession | null,
-): boolean {
-  if (fetched.length === 0 && (session?.size ?? 0) === 0) return false
+function mustWait(fetched: readonly FetchedPartition[], minBytes: number, session: FetchSession): boolean {
+  if (session.size === 0) return false
   let countedBytes = 0
   for (const entry of fetched) {
     if (entry.isSettled || entry.owesHighWatermark) return false
@@ -197,7 +189,7 @@ interface Waiting {
  */
 function somethingMoved(
   fetched: readonly FetchedPartition[],
-  session: FetchSession | null,
+  session: FetchSession,
   { clock, leftMs, onExpected, room }: Waiting,
 ): Promise<boolean> {
   return new Promise(resolve => {
@@ -211,16 +203,10 @@ function somethingMoved(
     const timer = clock.after(leftMs, () => finish(false))
     ends.push(onExpected(settle))
     if (room !== null) ends.push(room.whenRoom(settle))
-    if (session !== null) {
-      ends.push(session.onWake(settle))
-      // A partition may have changed while the others were read.
-      if (session.awakeCount > fetched.length) return settle()
-    }
-    for (const entry of fetched) {
-      // Records may have arrived while the other partitions were read.
-      if (entry.hasMoved) return settle()
-      if (entry.partition !== null) ends.push(entry.partition.onChange(() => entry.hasMoved && settle()))
-    }
+    ends.push(session.onWake(settle))
+    for (const entry of fetched) entry.from.waitFor(entry)
+    // A partition may have changed while the others were read.
+    if (session.hasDue || fetched.some(entry => entry.hasMoved)) settle()
   })
 }
 
@@ -248,9 +234,10 @@ function respond(
     from.lastHighWatermark = entry.isSettled ? -1 : highWatermark
     from.lastLogStartOffset = logStartOffset
     const key = usesIds ? from.topicId : from.topic
-    const topic = topics.get(key) ?? { topic: from.topic, topicId: from.topicId, partitions: [] }
-    topics.set(key, topic)
-    topic.partitions.push(response)
+    const topic = topics.get(key)
+    if (topic === undefined)
+      topics.set(key, { topic: from.topic, topicId: from.topicId, partitions: [response] })
+    else topic.partitions.push(response)
   }
-  return { sessionId: verdict.session?.id ?? 0, responses: [...topics.values()] }
+  return { sessionId: verdict.session.id, responses: [...topics.values()] }
 }

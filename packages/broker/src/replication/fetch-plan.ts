@@ -27,6 +27,10 @@ export interface FollowedPartition {
   startOffset: number
   /** How many times it was delayed in this leader epoch. */
   retries: number
+  /** Whether the leader's side of the fetch session has it. */
+  isInSession: boolean
+  /** Full requests list the partitions in this order. */
+  rank: number
 }
 
 export interface PlannedFetch {
@@ -64,10 +68,9 @@ export class FetchPlan {
   #sessionId = 0
   /** 0 opens a new session. */
   #sessionEpoch = 0
-  /** Partitions whose position in the session is out of date. */
+  /** The partitions whose state or position has changed since the last request, including removed ones. */
   readonly #changed = new Set<FollowedPartition>()
-  /** By topic id: a new topic may have the name of a deleted one. */
-  readonly #forgotten = new PartitionMap<Partition>()
+  #lastRank = 0
 
   get size(): number {
     return this.#followed.size
@@ -98,6 +101,8 @@ export class FetchPlan {
       fetchOffset: -1,
       startOffset: -1,
       retries: 0,
+      isInSession: false,
+      rank: ++this.#lastRank,
     }
     this.#followed.set(partition, followed)
     this.#byTopic.set(topicKeyOf(partition), partition.partition, followed)
@@ -125,7 +130,7 @@ export class FetchPlan {
    * no longer blocked.
    */
   resume(followed: FollowedPartition): void {
-    if (this.#enter(followed, fetching)) this.#changed.add(followed)
+    this.#enter(followed, fetching)
   }
 
   /** Marks the partition's offsets as changed, so that the next fetch request sends them to the leader. */
@@ -145,22 +150,15 @@ export class FetchPlan {
     this.#enter(followed, failed)
   }
 
-  /** Returns false if the partition is not followed any more, or in another epoch by now. */
-  #enter(followed: FollowedPartition, state: FetchState): boolean {
-    const { partition } = followed
-    if (!this.isFollowed(followed)) return false
-    if (followed.state.kind === 'fetching') {
-      this.#fetchingCount--
-      this.#changed.delete(followed)
-      this.#forgotten.set(topicKeyOf(partition), partition.partition, partition)
-    }
+  /** Does nothing if the partition is not followed any more, or in another epoch by now. */
+  #enter(followed: FollowedPartition, state: FetchState): void {
+    if (!this.isFollowed(followed)) return
+    if (isFetching(followed)) this.#fetchingCount--
+    if (followed.state.kind === 'delayed') this.#delayed.delete(followed)
     followed.state = state
-    this.#delayed.delete(followed)
+    if (isFetching(followed)) this.#fetchingCount++
     if (state.kind === 'delayed') this.#delayed.add(followed)
-    if (state.kind !== 'fetching') return true
-    this.#fetchingCount++
-    this.#forgotten.delete(topicKeyOf(partition), partition.partition)
-    return true
+    this.#changed.add(followed)
   }
 
   /** When the next delayed partition is due; null if there is none. */
@@ -177,18 +175,30 @@ export class FetchPlan {
       if (followed.state.kind === 'delayed' && followed.state.untilMs <= nowMs) this.resume(followed)
     if (this.#fetchingCount === 0) return null
     const isFull = this.#sessionEpoch === 0
-    const named = isFull
-      ? [...this.#followed.values()].filter(({ state }) => state.kind === 'fetching')
-      : [...this.#changed]
-    const forgotten = isFull ? [] : [...this.#forgotten.values()]
+    const changed = [...this.#changed]
     this.#changed.clear()
-    this.#forgotten.clear()
+    const named = isFull ? this.#allFetching() : changed.filter(isFetching)
+    const forgotten = isFull
+      ? []
+      : changed.filter(one => this.#hasLeft(one)).map(({ partition }) => partition)
+    for (const followed of changed) followed.isInSession = isFetching(followed)
     for (const followed of named) {
       const { logEndOffset, storedStartOffset } = followed.partition.log
       followed.fetchOffset = logEndOffset
       followed.startOffset = storedStartOffset
     }
     return { sessionId: this.#sessionId, sessionEpoch: this.#sessionEpoch, named, forgotten }
+  }
+
+  #allFetching(): FollowedPartition[] {
+    return [...this.#followed.values()].filter(isFetching).sort((a, b) => a.rank - b.rank)
+  }
+
+  /** Whether the session must forget a partition. It must not if the same request names it in a new leader epoch. */
+  #hasLeft(followed: FollowedPartition): boolean {
+    if (!followed.isInSession || isFetching(followed)) return false
+    const current = this.#byTopic.get(topicKeyOf(followed.partition), followed.partition.partition)
+    return current === undefined || !isFetching(current)
   }
 
   /** Call when the leader has responded. `sessionId`: 0 if it has no room for a session. */
@@ -208,10 +218,12 @@ export class FetchPlan {
 
   /** Moves a partition that has got records to the end of full requests, so that others come first. */
   moveToEnd(followed: FollowedPartition): void {
-    if (!this.isFollowed(followed)) return
-    this.#followed.delete(followed.partition)
-    this.#followed.set(followed.partition, followed)
+    followed.rank = ++this.#lastRank
   }
+}
+
+function isFetching({ state }: FollowedPartition): boolean {
+  return state.kind === 'fetching'
 }
 
 function topicKeyOf({ topic, log }: Partition): string {

@@ -15,6 +15,7 @@ import { FailureStreak } from '../failure-streak.ts'
 import type { Release } from '../requests/block-pool.ts'
 import { byTopicId } from './by-topic-id.ts'
 import { type CommittedTruncations, removesCommitted } from './committed-truncations.ts'
+import { Countdown } from './countdown.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
 import { hasNewGaps, incompleteBatchOffset, plausibleBatches } from './fetched-batches.ts'
 import { earliestLocalOffset, earliestOffset, LeaderLookups, latestOffset } from './leader-lookups.ts'
@@ -113,7 +114,7 @@ export class ReplicaFetcher {
     const followed = this.#plan.add(partition)
     const { log } = partition
     // The records of an earlier role may still be on their way to the disk.
-    if (log.safeOffset < log.logEndOffset) void this.#write(followed, log)
+    if (log.safeOffset < log.logEndOffset) this.#write(followed, log, () => {})
     this.#wake?.()
     this.#leaveIfLate()
     if (this.#isRunning || this.#isStopped) return
@@ -258,8 +259,9 @@ export class ReplicaFetcher {
 
   /** Releases the memory of the response when the logs have written its records. */
   async #takeAll(response: FetchResponse, release: Release): Promise<void> {
-    const writes: Promise<void>[] = []
-    const uses: Promise<void>[] = []
+    const written = Promise.withResolvers<boolean>()
+    const writes = new Countdown(written.resolve)
+    const uses = new Countdown(release)
     for (const { topic, topicId, partitions } of response.responses) {
       for (const fetched of partitions) {
         const followed = this.#plan.find(topicId === ZERO_UUID ? topic : topicId, fetched.partitionIndex)
@@ -267,18 +269,16 @@ export class ReplicaFetcher {
           // The leader's session still holds a partition that is not followed any more.
           this.#plan.restartSession()
         } else if (isAwaited(followed) && this.#take(followed, fetched)) {
-          writes.push(this.#write(followed, fetched))
+          this.#write(followed, fetched, writes.add())
         }
         // Also after an error: the batches before a corrupt one have been appended.
         if (followed !== null && fetched.records !== null && fetched.records.length > 0)
-          uses.push(followed.partition.log.written())
+          followed.partition.log.whenWritten(uses.add())
       }
     }
-    void Promise.all(uses).then(
-      () => release(true),
-      () => release(false),
-    )
-    if (writes.length > 0) await this.#waitBriefly(Promise.all(writes))
+    uses.close()
+    writes.close()
+    if (!writes.hasEnded) await this.#waitBriefly(written.promise)
   }
 
   #waitBriefly(work: Promise<unknown>): Promise<void> {
@@ -369,20 +369,21 @@ export class ReplicaFetcher {
    * Waits until the fetched records are written before fetching more, because the next fetch tells the leader
    * that this broker has all earlier records.
    */
-  async #write(followed: FollowedPartition, leader: LeaderOffsets): Promise<void> {
+  #write(followed: FollowedPartition, leader: LeaderOffsets, done: (failure: Error | null) => void): void {
     const { log } = followed.partition
     this.#plan.suspend(followed)
-    try {
-      const hasStartMoved = Math.max(leader.logStartOffset, log.logStartOffset) > log.storedStartOffset
-      if (hasStartMoved && leader.logStartOffset <= log.logEndOffset) await this.#raiseStart(followed, leader)
-      await log.written()
-      this.#plan.moveToEnd(followed)
-      this.#resumeAtRate(followed)
-    } catch (error) {
+    const finish = (failure: Error | null) => {
       // Only bugs are logged here, because the partition log has already reported any disk failure.
-      if (isBug(error)) this.#log.error(`${this.#name} stopped following ${log.name}`, error)
-      this.#plan.fail(followed)
+      if (isBug(failure)) this.#log.error(`${this.#name} stopped following ${log.name}`, failure!)
+      this.#plan.moveToEnd(followed)
+      if (failure === null) this.#resumeAtRate(followed)
+      else this.#plan.fail(followed)
+      done(failure)
     }
+    const hasStartMoved = Math.max(leader.logStartOffset, log.logStartOffset) > log.storedStartOffset
+    if (hasStartMoved && leader.logStartOffset <= log.logEndOffset)
+      void this.#raiseStart(followed, leader).then(() => log.whenWritten(finish), finish)
+    else log.whenWritten(finish)
   }
 
   /**

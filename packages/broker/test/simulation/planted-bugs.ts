@@ -34,9 +34,19 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     wrong: 'return logEndOffset',
   },
   'does not look at an idle partition again': {
-    file: `${replication}/fetch-sessions.ts`,
-    right: 'this.#idle.delete(from)\n      this.#awake.add(from)',
-    wrong: 'this.#idle.delete(from)',
+    file: `${replication}/fetch-session.ts`,
+    right: '!this.#looksTheSame(partition)) this.#session.markDue(this)',
+    wrong: '!this.#looksTheSame(partition)) this.#session.wake()',
+  },
+  'reuses the memory of a response to a follower before its records are written': {
+    file: `${replication}/replica-fetcher.ts`,
+    right: 'followed.partition.log.whenWritten(uses.add())',
+    wrong: 'void followed',
+  },
+  'acknowledges records before their sync': {
+    file: 'log-storage/src/log-writer.ts',
+    right: '? Math.min(this.#readableOffset, this.#recoverableOffset)',
+    wrong: '? this.#readableOffset',
   },
   'forgets an ISR when the controller does not answer': {
     file: `${replication}/isr-changes.ts`,
@@ -212,6 +222,7 @@ const requirements: Readonly<Record<string, Parameters<typeof requireFeatures>[0
   ...Object.fromEntries(Object.keys(repairBugs).map(name => [name, ['isAboutDamage'] as const])),
   ...Object.fromEntries(Object.keys(machineBugs).map(name => [name, ['isAboutMachines'] as const])),
   'counts records as durable that are not synced': ['isSynced'],
+  'acknowledges records before their sync': ['isSynced'],
   'takes a sync for proof that the one before, which failed, did its work': ['isSynced'],
   'releases the journal before the segments are synced': ['isSynced'],
   'replays records that a truncation or a compaction has removed': ['isSynced', 'hasLongJournal'],

@@ -37,6 +37,8 @@ async function countingCluster(t: TestContext, settings: Record<string, number> 
           const file = await disk.open(path, mode)
           if (path.includes('orders-0')) {
             calls.push('open')
+            // The simulated disk would decline some quick writes, which then are no system call.
+            delete file.writeNow
             count(file, { read: 'pread', write: 'pwritev', sync: 'fdatasync', size: 'fstat' })
           }
           if (path.includes('.journal')) count(file, { writeDurably: 'pwritev with O_DSYNC' })

@@ -237,10 +237,8 @@ export class Journal {
         holders: new Map(),
         waiters: [],
       })
-    this.#writing ??= new Promise(resolve => {
-      // Wait for the other logs' writes of this turn.
-      this.#world.clock.soon(() => void this.#writeFrames().then(resolve))
-    })
+    // All logs write in one task at the end of a turn, so the frame is complete when that task has ended.
+    this.#writing ??= Promise.resolve().then(() => this.#writeFrames())
     return this.#frames.at(-1)!
   }
 

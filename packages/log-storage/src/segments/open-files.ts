@@ -50,4 +50,9 @@ export class OpenFiles {
   noteIdle(file: ReopenableFile): void {
     this.#idle.add(file)
   }
+
+  /** Call for a use that has already ended. The order matters only while files must be closed for others. */
+  noteBriefUse(file: ReopenableFile): void {
+    if (this.#count >= this.#max && this.#idle.delete(file)) this.#idle.add(file)
+  }
 }

@@ -89,6 +89,14 @@ export class SegmentFile {
     }
   }
 
+  /** Like `write`, but returns false instead of waiting. */
+  writeNow(buffers: readonly Buffer[], position: number): boolean {
+    if (this.#file?.writeNow?.(buffers, position) !== true) return false
+    this.#isUnsynced = true
+    this.#options.openFiles.noteBriefUse(this)
+    return true
+  }
+
   /** Call after changing the file without `write`. */
   noteChange(): void {
     this.#isUnsynced = true

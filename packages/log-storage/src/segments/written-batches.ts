@@ -6,12 +6,11 @@ import {
 } from '@vivarium/kafka-protocol'
 import { scanBatches } from './batch-scan.ts'
 import type { IndexFile } from './index-file.ts'
+import { KnownPositions } from './known-positions.ts'
 import type { LogSlice } from './log-slice.ts'
 import type { SegmentFile } from './segment-file.ts'
 import type { SegmentInfo } from './segment-info.ts'
 
-/** How many end positions of recent reads are cached, because most readers continue there. */
-const cachedPositions = 32
 const baseOffsetBytes = 8
 /** Headers are read in chunks of this size, which often hold several small batches. */
 const headersChunkBytes = 4096
@@ -27,7 +26,7 @@ export class WrittenBatches {
   #sizeBytes: number
   #nextOffset: number
   /** Position of the first batch at or after an offset. */
-  readonly #positions = new Map<number, number>()
+  readonly #positions = new KnownPositions()
 
   constructor(file: SegmentFile, offsets: IndexFile, { baseOffset, sizeBytes, nextOffset }: SegmentInfo) {
     this.#file = file
@@ -53,8 +52,19 @@ export class WrittenBatches {
    */
   async write(buffers: readonly Buffer[], sizeBytes: number, nextOffset: number): Promise<void> {
     await this.#file.write(buffers, this.#sizeBytes)
+    this.#wrote(sizeBytes, nextOffset)
+  }
+
+  /** Like `write`, but returns false instead of waiting. */
+  writeNow(buffers: readonly Buffer[], sizeBytes: number, nextOffset: number): boolean {
+    const isWritten = this.#file.writeNow(buffers, this.#sizeBytes)
+    if (isWritten) this.#wrote(sizeBytes, nextOffset)
+    return isWritten
+  }
+
+  #wrote(sizeBytes: number, nextOffset: number): void {
     this.endAt(this.#sizeBytes + sizeBytes, nextOffset)
-    this.#remember(nextOffset, this.#sizeBytes)
+    this.#positions.add(nextOffset, this.#sizeBytes)
   }
 
   /**
@@ -170,9 +180,7 @@ export class WrittenBatches {
   }
 
   #remember(offset: number, position: number): void {
-    this.#positions.delete(offset)
-    this.#positions.set(offset, position)
-    if (this.#positions.size > cachedPositions) this.#positions.delete(this.#positions.keys().next().value!)
+    if (this.#positions.get(offset) !== position) this.#positions.add(offset, position)
   }
 
   /** Returns a position at or before the batch that holds `offset`. */
