@@ -17,6 +17,7 @@ let kafka: Cluster
 let admin: Admin
 let producer: Producer
 let zookeeper: ZooKeeper
+let registryUrl: string
 let registry: RegistryClient
 let context: BrowserContext
 let origin: string
@@ -40,7 +41,8 @@ before(async () => {
   producer = parts.use(new Producer(kafka))
   zookeeper = parts.use(new ZooKeeper({ connect: `127.0.0.1:${cluster.zookeeperPort}`, acl: openAcl }))
   const { address } = readClusterFile(cluster.folder)!.processes.find(({ role }) => role === 'registry')!
-  registry = new RegistryClient(`http://127.0.0.1:${address!.port}`)
+  registryUrl = `http://127.0.0.1:${address!.port}`
+  registry = new RegistryClient(registryUrl)
   await registry.register('prices-value', { schema: price(2) })
   await admin.createTopics(['orders', 'ledger'].map(name => ({ name, partitions: 1 })))
   await producer.send([{ topic: 'orders', value: 'first' }])
@@ -180,6 +182,15 @@ test('Change schema shows a colleague’s new version, and a change that alters 
     .fill(JSON.stringify(JSON.parse(price(4)), null, 2))
   await shows(page, 'total changes from a decimal with scale 2 to a decimal with scale 4')
   await keepPicture(page, 'schema-misread')
+  const words = ['register', 'prices-value', '-', '--dry-run', '--schema-registry', registryUrl]
+  assert.match(
+    (await runCommand('schemas', words, price(4), { isShortName: true })).stderr,
+    /wrong values.*scale 4/,
+  )
+  assert.doesNotMatch(
+    (await runCommand('schemas', words, price(2), { isShortName: true })).stderr,
+    /wrong values/,
+  )
   await registry.register('prices-value', { schema: price(2, { name: 'theirs', type: 'int', default: 0 }) })
   await submitOf(page).click()
   await shows(page.getByRole('dialog').locator('del'), 'theirs')
