@@ -1,9 +1,9 @@
-import { checkReplicas } from '@vivarium/kafka-protocol/internal'
+import { errorCode, errorName } from '@vivarium/kafka-protocol'
+import { checkReplicas, resignReplicas } from '@vivarium/kafka-protocol/internal'
 import { reportIfBug } from '@vivarium/platform/internal/base'
 import type { Broker } from '../../broker.ts'
 import { isOutOfSpace, rejectsProducers, waitsForSpace } from '../../disk-space/full-disks.ts'
 import type { Partition } from '../../replication/partition.ts'
-import { resign } from '../../replication/resign.ts'
 
 const requestOptions = { timeoutMs: 5_000, purpose: 'resignation' }
 
@@ -71,4 +71,29 @@ async function fitFollowers(
   return new Map(
     led.map(replica => [replica, replica.state.replicas.filter(id => fit.get(replica)!.includes(id))]),
   )
+}
+
+/**
+ * Asks the controller to make these in-sync replicas the leaders. A follower names its present leader, and then
+ * leaves the ISR. Nothing happens while no controller is known, so call this until the roles have changed.
+ */
+async function resign(
+  { id, metadata, controlChannels }: Broker,
+  successors: ReadonlyMap<Partition, number>,
+): Promise<void> {
+  if (successors.size === 0 || metadata.controllerId === null) return
+  const partitions = Array.from(successors, ([{ topic, partition, leaderEpoch }, successor]) => ({
+    topic,
+    partition,
+    leaderEpoch,
+    successor,
+  }))
+  const { errorCode: code } = await controlChannels.request(
+    metadata.controllerId,
+    resignReplicas,
+    0,
+    { brokerId: id, partitions },
+    { timeoutMs: 5_000, purpose: 'resignation' },
+  )
+  if (code !== errorCode.NONE) throw new Error(`the controller returned ${errorName(code)}`)
 }
