@@ -70,6 +70,7 @@ export interface Disk {
 }
 export interface DiskFile {
     write(buffers: readonly Uint8Array[], position: number): Promise<void>;
+    writeNow?(buffers: readonly Uint8Array[], position: number): boolean;
     writeDurably(buffers: readonly Uint8Array[], position: number): Promise<void>;
     read(into: Uint8Array, position: number): Promise<number>;
     sync(): Promise<void>;
