@@ -82,6 +82,10 @@ const workloads: readonly Workload[] = [
         runClient('client-neighbours.ts', broker, topic, countOf(1_000), idle),
     },
   })),
+  {
+    name: 'read 1,000 keys of one partition, 100 calls of 50 ms at once, elapsed time',
+    clients: { ours: broker => runClient('client-keys.ts', broker, 1_000, 50, 100) },
+  },
 ]
 
 /** Number of records of a size in a topic to read. */
