@@ -42,7 +42,7 @@ export const published: Readonly<Record<string, Selection>> = {
     rows: /^(?!(produce|fetch|commit).*99th|.*fsync.*: |.*of the main thread|.*: memory|.*librdkafka)/,
   },
   Distance: { only: [''], rows: /./ },
-  Streams: { only: ['exactly once'], rows: /./ },
+  Streams: { only: ['exactly once', 'log files'], rows: /./ },
   Nexmark: { only: [''], rows: /./ },
   Clients: {
     only: [
@@ -50,6 +50,7 @@ export const published: Readonly<Record<string, Selection>> = {
       'write 1000 bytes, 100',
       'API: read 100 bytes, one record',
       'read 1000 bytes, one batch',
+      '1,000 keys',
     ],
     rows: /./,
   },
