@@ -131,6 +131,8 @@ function* loadStates(
       if (broker?.mayLackRecords || !partition.replicas.includes(id)) doubtful.unfit.push(replica)
       else if (broker === undefined) doubtful.gone.push(replica)
       else if (broker.epoch > Number(znode.mzxid)) doubtful.restarted.push(replica)
+      else continue
+      if (id === leader) partition.status = 'offline'
     }
   }
 }

@@ -132,9 +132,12 @@ function* leaveIsr(
     if (round > 0) changed.push(...readable.filter(({ leadership }) => !leadership!.isr.includes(broker)))
     const changes = members.map(partition => {
       const { leader, isr, leaderEpoch } = partition.leadership!
+      // A failed leader is deposed by the first write. If this controller stopped after that write, the next one
+      // would find a state that is newer than the leader's registration, and miss its restart.
+      const isDeposed = leader === broker || partition.status === 'offline'
       const next = {
         ...partition.leadership!,
-        leader: leader === broker ? -1 : leader,
+        leader: isDeposed ? -1 : leader,
         isr: isr.length === 1 ? isr : isr.filter(id => id !== broker),
         leaderEpoch: leaderEpoch + 1,
         controllerEpoch: context.epoch,

@@ -4,6 +4,7 @@ import { brokersChanged } from '../../src/controller/broker-changes.ts'
 import { takeOver } from '../../src/controller/failover.ts'
 import { reassign } from '../../src/controller/reassignment.ts'
 import { reportCode } from '../../src/controller/replica-survey.ts'
+import { paths } from '../../src/metadata/zookeeper-layout.ts'
 import { ask, cluster, kill, respond } from '../controller-world.ts'
 
 const noLog = { code: reportCode['no log'] }
@@ -101,3 +102,21 @@ test('the answer of a replica that a reassignment has dropped does not count whe
   for (const decide of world.scheduled) world.run(decide())
   assert.equal(state().leader, -1)
 })
+
+for (const event of ['a change of brokers', 'its takeover']) {
+  test(`a leader that has restarted is asked, even if the controller stops in the middle of ${event}`, () => {
+    for (let steps = 0, isDone = false; !isDone; steps++) {
+      const { world, context } = cluster({ minIsr: 2 })
+      for (const id of [2, 3]) world.znodes.delete(paths.broker(id))
+      world.broker(1)
+      const deciding =
+        event === 'its takeover' ? takeOver(world.context({ minIsr: 2, epoch: 2 })) : brokersChanged(context)
+      isDone = world.runPart(deciding, steps)
+      const next = world.context({ minIsr: 2, epoch: 3 })
+      world.run(takeOver(next))
+      assert.equal(world.state('orders', 0)!.leader, -1, `after ${steps} steps`)
+      respond(world, next, 1)
+      assert.equal(world.state('orders', 0)!.leader, 1, `after ${steps} steps`)
+    }
+  })
+}
