@@ -12,8 +12,11 @@ const clock: AligningClock = {
   monotonicMs: () => performance.now(),
   soon: task => void setImmediate(task),
   // Round the delay up. Node would round the delay down, which would wake a caller just before its deadline.
+  // A deadline may have just passed, and Node prints a warning about a negative delay.
   after: (delayMs, task) =>
-    delayMs > maxDelayMs ? inParts(delayMs, task, false) : cancellable(setTimeout(task, Math.ceil(delayMs))),
+    delayMs > maxDelayMs
+      ? inParts(delayMs, task, false)
+      : cancellable(setTimeout(task, Math.max(0, Math.ceil(delayMs)))),
   every: (intervalMs, task) =>
     intervalMs > maxDelayMs ? inParts(intervalMs, task, true) : cancellable(setInterval(task, intervalMs)),
   alignsTimers: true,

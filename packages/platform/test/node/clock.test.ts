@@ -23,3 +23,9 @@ test('timers wait for longer than the 25 days that Node’s own allow', t => {
   never.cancel()
   assert.deepEqual(calls, ['again on day 31', 'once on day 60', 'again on day 62'])
 })
+
+test('a timer whose deadline has passed fires without a warning from Node', async t => {
+  const warn = t.mock.method(process, 'emitWarning')
+  await new Promise<void>(resolve => nodeClock.after(-3, resolve))
+  assert.equal(warn.mock.callCount(), 0)
+})
