@@ -1,4 +1,5 @@
 import type { Broker } from '../broker.ts'
+import { withoutWaitingFix } from '../controller/replica-survey.ts'
 import { missingLogFix } from '../replication/missing-logs.ts'
 import { outdatedLogFix } from '../replication/outdated-logs.ts'
 import type { Partition } from '../replication/partition.ts'
@@ -118,7 +119,7 @@ function crashedLogs({ metadata, replicas }: Broker): string[] {
   if (waiting.length === 0) return []
   const absent = [...new Set(waiting.flatMap(absentOf))].sort((a, b) => a - b)
   return [
-    `Partitions that are offline after a crash, because replicas that are down may have more records: ${waiting.length}, for example ${waiting[0]!.log.name}. Fix: start broker ${absent.join(' or ')}. To go on without them, run kafka-leader-election.sh --election-type unclean.`,
+    `Partitions that are offline after a crash, because replicas that are down may have more records: ${waiting.length}, for example ${waiting[0]!.log.name}. Fix: start broker ${absent.join(' or ')}. ${withoutWaitingFix}.`,
   ]
 }
 

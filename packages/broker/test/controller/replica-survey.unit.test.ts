@@ -73,6 +73,17 @@ test('a quorum elects a leader when the grace period of its answers has ended', 
   assert.deepEqual([state().leader, state().isr, state().eligibleLeaders], [3, [3], [1, 2]])
 })
 
+test('the controller logs which brokers a partition waits for, unless the grace period ends in an election', () => {
+  const notesWith = (...ids: number[]) => {
+    const { world, answer } = afterCrash(...ids)
+    for (const id of ids) answer(id, crashed)
+    for (const decide of world.scheduled) world.run(decide())
+    return world.notes.filter(note => note.includes('offline after a crash')).join('\n')
+  }
+  assert.match(notesWith(1), /orders-0\. Fix: start broker 2 or 3\. .* unclean --all-topic-partitions$/)
+  assert.equal(notesWith(1, 3), '')
+})
+
 test('a new controller asks again, even if the brokers have registered before the last change', () => {
   const site = afterCrash(1)
   site.world.run(reassign(site.context, site.context.partition('orders', 0)!, [2, 1, 3]))

@@ -76,7 +76,11 @@ test('doctor names the brokers that an offline partition waits for, or advises m
   }
   assert.match(fixWith([2]), /^start broker 2, which had all records\. Only .* --election-type unclean/)
   assert.match(fixWith([1]), /^start broker 2, .*; broker 1 is up, but waits for broker 2 if it has crashed/)
-  assert.match(fixWith([1]), /mount its volume .* go on without them: .* --election-type unclean/)
+  assert.match(
+    fixWith([1]),
+    /mount its volume .* go on without them: .* --election-type unclean --all-topic-partitions/,
+  )
+  assert.match(fixWith([1], [1, 3, 2]), /gone for good, run vivarium drain 2 3 --reduce-replicas$/)
   assert.match(fixWith([1], [1]), /^broker 1 is up, but lacks the log .* mount its volume/)
 })
 

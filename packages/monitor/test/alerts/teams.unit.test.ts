@@ -199,7 +199,7 @@ test('the page about offline partitions names the brokers that they wait for, an
   const adviceWith = (isUp: boolean) =>
     pagesOf([5, {}], [30, { brokers: { brokers: [broker(0), { ...broker(1), isUp }], offline } }]).first!
       .advice
-  assert.match(adviceWith(false), /wait for broker-1\..*--election-type unclean/)
+  assert.match(adviceWith(false), /wait for broker-1\..*--election-type unclean --all-topic-partitions/)
   assert.match(adviceWith(true), /mount its volume/)
 })
 

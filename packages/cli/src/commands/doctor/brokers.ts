@@ -108,18 +108,24 @@ function examineOffline(partitions: readonly PartitionFacts[], registered: Reado
   const steps: string[] = []
   if (down.length > 0) steps.push(`start broker ${down.join(' and ')}, which had all records`)
   if (others.length > 0) steps.push(`start broker ${others.join(' and ')}, which may have all records too`)
+  const waiting = offline.filter(({ isr }) => isr.some(id => registered.has(id)))
+  const awaited = [...new Set(waiting.flatMap(({ replicas }) => replicas))].filter(id => !registered.has(id))
   if (up.length > 0) {
     const waits =
-      others.length > 0 ? `waits for broker ${others.join(' or ')} if it has crashed. Otherwise it ` : ''
+      awaited.length > 0 ? `waits for broker ${awaited.join(' or ')} if it has crashed. Otherwise it ` : ''
     steps.push(
       `broker ${up.join(' or ')} is up, but ${waits}lacks the log that had all records: mount its volume or repair its disk, and restart it`,
     )
   }
+  const forGood =
+    awaited.length > 0
+      ? `. If the brokers that it waits for are gone for good, run ${commandToGoOnWithout(awaited)}`
+      : ''
   return [
     problem(
       countedWithVerb(offline.length, 'partition', ['is offline', 'are offline']),
       `nobody can read or write ${some(offline.map(({ name }) => name))}`,
-      `${steps.join('; ')}. Only if you must go on without them: kafka-leader-election.sh --election-type unclean, which can lose the newest records`,
+      `${steps.join('; ')}. Only if you must go on without them: kafka-leader-election.sh --election-type unclean --all-topic-partitions, which can lose the newest records${forGood}`,
     ),
   ]
 }

@@ -24,7 +24,7 @@ const brokerDownAdvice =
   "Check the broker's log, and start it again unless its supervisor does. If it still runs, its machine is frozen or cut off, or a disk hangs: see the kernel log. Partitions with other in-sync replicas keep working."
 
 const uncleanAdvice =
-  'To go on without waiting, which can lose records, hold an unclean leader election (kafka-leader-election.sh --election-type unclean).'
+  'To go on without waiting, which can lose records, hold an unclean leader election (kafka-leader-election.sh --election-type unclean --all-topic-partitions).'
 const offlineAdvice = `If all replicas are up, the in-sync one lacks its log: mount its volume or repair its disk, and restart it. ${uncleanAdvice}`
 
 /** A rule about unhealthy partitions: one alert for all, which names some of them. */
