@@ -45,16 +45,21 @@ async function start(zookeeper: 'ours' | 'apache', kinds: readonly ('ours' | 'ap
 
 const addresses = (brokers: readonly BrokerProcess[]) => brokers.map(({ address }) => address)
 
-/** The number of in-sync replicas of the test's partition, as this broker reports it. */
-async function inSync(at: BrokerProcess): Promise<number> {
+/** The test's partition, as this broker reports it. */
+async function describe(at: BrokerProcess): Promise<string> {
   const args = ['--bootstrap-server', at.address, '--describe', '--topic', 'ledger']
-  const text = linesOf(await java('apache-3.9', 'org.apache.kafka.tools.TopicCommand', args)).join('\n')
-  return /Isr: (\S*)/.exec(text)![1]!.split(',').length
+  return linesOf(await java('apache-3.9', 'org.apache.kafka.tools.TopicCommand', args)).join('\n')
 }
 
-async function makeTopic(brokers: readonly BrokerProcess[]): Promise<void> {
+async function inSync(at: BrokerProcess): Promise<number> {
+  return /Isr: (\S*)/.exec(await describe(at))![1]!.split(',').length
+}
+
+async function makeTopic(
+  brokers: readonly BrokerProcess[],
+  shape = ['--partitions', '1', '--replication-factor', '3'],
+): Promise<void> {
   const args = ['--bootstrap-server', brokers[0]!.address, '--create', '--topic', 'ledger']
-  const shape = ['--partitions', '1', '--replication-factor', '3']
   linesOf(await java('apache-3.9', 'org.apache.kafka.tools.TopicCommand', [...args, ...shape]))
 }
 
@@ -111,6 +116,31 @@ for (const { title, zookeeper, kinds } of [
     await readValues(addresses(brokers), 'ledger', writer.acknowledged)
   })
 }
+
+test('our controller elects an Apache broker that returns alone as the last in-sync replica', {
+  skip,
+}, async () => {
+  await using cluster = await start('ours', ['ours', 'apache', 'ours'])
+  const { brokers } = cluster
+  const [controller, apache, follower] = brokers as [BrokerProcess, BrokerProcess, BrokerProcess]
+  const untilReported = (state: RegExp) =>
+    until(
+      async () => state.test(await describe(controller)),
+      () => `the partition does not match ${state}:\n${controller.output.slice(-3000)}`,
+    )
+  await makeTopic(brokers, ['--replica-assignment', '1:2'])
+  await using writer = new RecordWriter(addresses(brokers), 'ledger')
+  await acknowledgesMore(brokers, writer)
+  await writer.stop()
+  await follower.stop()
+  await apache.kill()
+  await untilReported(/Leader: none.*Isr: 1\s/)
+  await apache.startApache()
+  await untilReported(/Leader: 1\s/)
+  await follower.startOurs()
+  await untilReported(/Isr: 1,2/)
+  await readValues(addresses(brokers), 'ledger', writer.acknowledged)
+})
 
 test('Apache’s brokers on a Vivarium ensemble: its leader is killed repeatedly under load, and no acknowledged record is lost', {
   skip,
