@@ -228,3 +228,36 @@ test('a critical alert is found behind a flood of warnings and of conditions tha
   const alerts = await past.alerts({ from, to: Date.now() })
   assert.deepEqual([alerts.length, alerts[0]!.id, alerts.at(-1)!.id], [2_000, 'a3000', 'a0'])
 })
+
+for (const [when, before, after] of [
+  ['before', 0, 13_000],
+  ['within', 12_000, 13_000],
+] as const)
+  test(`an entry ${when} a burst is found, although the monitor has published the burst a second later`, async () => {
+    const startMs = Date.now() - (when === 'before' ? 6 : 4) * hourMs
+    const recent = new RecentHistory(startMs)
+    const flood = (length: number) => Array(length).fill({ level: 'INFO', message: 'Fetched', template: 'f' })
+    const rare = { level: 'ERROR', message: 'Failed', template: 'e' }
+    const entries = [...flood(before), rare, ...flood(after)].map(
+      (own, n) =>
+        ({ ...own, server: 'server-1', ts: startMs + (n >> 6), source: { offset: n } }) as LogRecord,
+    )
+    await using producer = new Producer(client)
+    await producer.send(
+      entries.map(log => ({
+        topic: 'zookeeper-logs',
+        value: JSON.stringify(log),
+        timestampMs: startMs + 1_000,
+      })),
+    )
+    for (const log of entries) recent.addLog(log)
+    const query = {
+      level: 'INFO',
+      search: 'failed',
+      server: '',
+      from: startMs,
+      to: startMs + hourMs,
+    } as const
+    const page = (await new History(nodeClock, new StoredHistory(client), recent).logs(query)).kinds(query)
+    assert.deepEqual([page.entries, page.unsearchedUntilMs], [1, undefined])
+  })

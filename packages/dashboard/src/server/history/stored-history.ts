@@ -37,6 +37,10 @@ const readTimeoutMs = 30_000
  * down.
  */
 const publishedWithinMs = 10 * 60_000
+/** The most entries of a range that are collected from the records after its end. */
+const maxLateEntries = 50_000
+/** The monitor has published all entries of a range once this many in a row are later. */
+const caughtUpEntries = 1_000
 /** Ranges whose log entries stay in memory, so that a search in them is fast. */
 const rememberedRanges = 8
 /** The maximum number of cached charts, and of cached points per chart. */
@@ -265,18 +269,33 @@ export class StoredHistory {
       }
       return { selection, unsearchedUntilMs }
     }
-    // Read the range and the time after it separately, so that a flood of later entries does not displace the
-    // requested entries.
-    const searchAll = async (written: TimeRange) => {
+    // Entries of the range that were published after its end precede the later entries, so read those forwards.
+    const searchLate = async (range: OffsetRange) => {
+      const found: Remembered[] = []
+      let unsearchedUntilMs = 0
+      for (let { offset } = range; offset < range.end; offset += offsetsPerStep) {
+        const end = Math.min(range.end, offset + offsetsPerStep)
+        const values = await this.#valuesOf<LogRecord>({ ...range, offset, end })
+        found.push(...values.map(entryOf).filter(isWanted))
+        if (end === range.end || (found.length < maxLateEntries && performance.now() < deadlineMs)) continue
+        if (values.slice(-caughtUpEntries).some(({ ts }) => ts <= to)) unsearchedUntilMs = to
+        break
+      }
+      const selection = new LogSelection()
+      for (const entry of found.toReversed()) selection.add(entry)
+      return { selection, unsearchedUntilMs }
+    }
+    const searchAll = async (written: TimeRange, searchOne: typeof search) => {
       const ranges = await Promise.all(logTopics.map(topic => this.#offsetsBetween(topic, written)))
-      return Promise.all(ranges.flat().map(search))
+      return Promise.all(ranges.flat().map(searchOne))
     }
     const [inTime, late] = await Promise.all([
-      searchAll({ from, to }),
-      searchAll({ from: to + 1, to: to + publishedWithinMs }),
+      searchAll({ from, to }, search),
+      searchAll({ from: to + 1, to: to + publishedWithinMs }, searchLate),
     ])
-    const selections = [...inTime, ...late].map(({ selection }) => selection)
-    const unsearchedUntilMs = Math.max(0, ...inTime.map(found => found.unsearchedUntilMs))
+    const results = [...inTime, ...late]
+    const selections = results.map(({ selection }) => selection)
+    const unsearchedUntilMs = Math.max(0, ...results.map(found => found.unsearchedUntilMs))
     const thinnedUntilMs = Math.max(0, ...selections.map(selection => selection.thinnedUntilMs))
     return new LogKinds(
       selections.flatMap(({ entries }) => entries.toReversed()),
@@ -313,14 +332,19 @@ export class StoredHistory {
   async *#backwards<T>(range: OffsetRange): AsyncGenerator<{ values: T[]; isLast: boolean }> {
     for (let { end } = range; end > range.offset; end -= offsetsPerStep) {
       const offset = Math.max(range.offset, end - offsetsPerStep)
-      const values: T[] = []
-      const signal = AbortSignal.timeout(readTimeoutMs)
-      for await (const { records } of readOffsetRanges(this.#cluster, [{ ...range, offset, end }], signal))
-        for (const value of valuesIn<T>(records)) if (records.offset < end) values.push(value)
-      if (signal.aborted)
-        throw new RequestError(502, `${range.topic} could not be read within ${readTimeoutMs / 1000} s`)
+      const values = await this.#valuesOf<T>({ ...range, offset, end })
       yield { values: values.reverse(), isLast: offset === range.offset }
     }
+  }
+
+  async #valuesOf<T>(range: OffsetRange): Promise<T[]> {
+    const values: T[] = []
+    const signal = AbortSignal.timeout(readTimeoutMs)
+    for await (const { records } of readOffsetRanges(this.#cluster, [range], signal))
+      for (const value of valuesIn<T>(records)) if (records.offset < range.end) values.push(value)
+    if (signal.aborted)
+      throw new RequestError(502, `${range.topic} could not be read within ${readTimeoutMs / 1000} s`)
+    return values
   }
 
   async #partitions(topic: string): Promise<TopicPartition[]> {
