@@ -26,6 +26,8 @@ const defaultExpirySeconds = 300
 const maxAlerts = 200
 /** One program that raises too many alerts leaves room for the others. */
 const maxAlertsPerName = 50
+/** The limits of critical alerts are higher, so that a flood of warnings cannot keep one out. */
+const criticalFactor = 2
 const maxSummaryLength = 1_000
 const maxLabelLength = 250
 /** The brokers count as down when a write of the monitor has waited this long. */
@@ -65,7 +67,7 @@ export function applyRaised(
   if (isResolved) return delete state.alerts[key]
   const untilMs = atMs + expiresInSeconds * 1000
   if (untilMs <= nowMs) return false
-  const excess = known === undefined ? excessOf(Object.values(state.alerts), name) : null
+  const excess = known === undefined ? excessOf(Object.values(state.alerts), record.alert) : null
   if (excess !== null) return refuse(excess)
   state.alerts[key] = {
     name,
@@ -78,10 +80,12 @@ export function applyRaised(
   return true
 }
 
-function excessOf(open: readonly Raised[], name: string): string | null {
-  if (open.filter(alert => alert.name === name).length >= maxAlertsPerName)
-    return `${name} already has ${maxAlertsPerName} open alerts`
-  return open.length >= maxAlerts ? `${name} exceeds the limit of ${maxAlerts} open alerts of programs` : null
+function excessOf(open: readonly Raised[], { name, severity }: RaisedAlert): string | null {
+  const factor = severity === 'critical' ? criticalFactor : 1
+  const alike = open.filter(alert => alert.name === name).length
+  if (alike >= factor * maxAlertsPerName) return `${name} already has ${alike} open alerts`
+  const limit = factor * maxAlerts
+  return open.length >= limit ? `${name} exceeds the limit of ${limit} open alerts of programs` : null
 }
 
 /** Removes what could forge a line of a log or a notification, or control a terminal. */

@@ -83,6 +83,15 @@ test('the number of alerts is bounded, for each name and in total', () => {
   assert.deepEqual(counts, ['A 50', 'B 50', 'C 50', 'D 50', 'RaisedAlertRefused 1'])
 })
 
+test('a flood of warnings leaves room for a bounded number of critical alerts', () => {
+  const story = new Story()
+  const flood = (name: string, severity: RaisedAlert['severity']) =>
+    Array.from({ length: 60 }, (_, n) => ({ ...errors, name, severity, labels: { id: `${severity} ${n}` } }))
+  const warnings = ['A', 'B', 'C', 'D'].flatMap(name => flood(name, 'warning'))
+  story.play(2, { raised: [...warnings, ...flood('A', 'critical')] })
+  assert.equal(transitions(story).filter(text => text === 'A firing critical').length, 50)
+})
+
 test('the text of an alert is one bounded line', () => {
   const story = new Story()
   raise(story, { ...errors, labels: { note: 'a\r\nb' }, summary: `x\n\u001b[2J${'y'.repeat(5_000)}` })
