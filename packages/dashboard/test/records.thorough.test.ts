@@ -814,6 +814,24 @@ test('an export from another topic gets the schema of the topic into which it is
   assert.match(error, /the value is binary, and lacks the topic's schema/)
 })
 
+test('plain keys are imported under a schema for strings, and a bad key is called a key', async () => {
+  const registry = new RegistryClient(brokers.schemaRegistry)
+  await topicWith('numbered', [{ key: '7', value: 'a' }])
+  for (const type of ['string', 'int']) {
+    await topicWith(`by-${type}`)
+    await registry.register(`by-${type}-key`, { schema: JSON.stringify(type) })
+  }
+  const csv = 'key,value\n123,a\no-1,b\n'
+  await post('/topics/by-string/import?as=csv', csv)
+  await post('/topics/by-string/import', await get('/topics/numbered/export'))
+  assert.deepEqual(
+    (await stored('by-string')).map(({ key }) => key!.subarray(6).toString()),
+    ['123', 'o-1', '7'],
+  )
+  const { error } = await post<{ error: string }>('/topics/by-int/import?as=csv', csv, 400)
+  assert.match(error, /^line 3: the key does not match its schema/)
+})
+
 test('a record is checked against its topic’s JSON Schema, unless the user declines', async () => {
   const schema = JSON.stringify({
     type: 'object',

@@ -144,11 +144,12 @@ export class Import {
       }
   }
 
-  #convert({ key, value, headers, partition, ts }: FileRecord): OutgoingRecord {
+  #convert(source: FileRecord): OutgoingRecord {
+    const { key, value, headers, partition, ts } = source
     const { name: topic, partitions } = this.#topic
     const record: OutgoingRecord = {
       topic,
-      key: key && this.#bytesOf(key, 'key'),
+      key: key && this.#keyOf(key, source),
       value: value && this.#bytesOf(value, 'value'),
       headers: headers.map(([name, content]) => [name, content && plainBytes(content)]),
     }
@@ -166,6 +167,21 @@ export class Import {
     }
     checkLimits(record, this.#topic.configs ?? [], Date.now())
     return record
+  }
+
+  /** CSV and exports put no quotes around a plain key, so only the schema can tell whether 123 is a string. */
+  #keyOf(key: Content, { parsed, isExport }: FileRecord): Buffer {
+    if (!('text' in key) || key.schema === undefined || key.raw !== undefined || key.cut !== undefined)
+      return this.#bytesOf(key, 'key')
+    const mayBeString = parsed === undefined || isExport
+    let problem: string | undefined
+    for (const text of mayBeString ? [key.text, JSON.stringify(key.text)] : [key.text])
+      try {
+        return this.#bytesOf({ ...key, text }, 'key')
+      } catch (error) {
+        problem ??= (error as Error).message.replace(/^the value: /, '')
+      }
+    throw new Error(`the key does not match its schema: ${problem}`)
   }
 
   #bytesOf(content: Content, part: Part): Buffer {
