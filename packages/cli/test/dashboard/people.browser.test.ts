@@ -124,6 +124,15 @@ test('an administrator of some topics is offered neither znodes, nor logs, nor t
   await page.context().close()
 })
 
+test('pages tell a restricted user that they show only a part', { skip }, async () => {
+  await new Admin(client).alterConsumerGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 0 }])
+  const page = await openAs('vera', '/groups/billing', 1280)
+  await shows(page, 'The lag and the partitions are those of your topics.')
+  await page.goto(`${origin}/access`)
+  await shows(page, 'ACLs on topics and groups that are not open to you are left out.')
+  await page.context().close()
+})
+
 test('the check of an ACL does not answer from the part of the ACLs that a user sees', { skip }, async () => {
   const page = await openAs('vera', '/access', 1280)
   const acls = { isEnforced: true, superUsers: [], allowsUnlisted: false, users: [], acls: [], quotas: [] }

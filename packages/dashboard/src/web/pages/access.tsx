@@ -2,7 +2,7 @@ import type { VNode } from 'preact'
 import type { AccessView, Acl, QuotaView } from '../../api/access.ts'
 import { matchesAny } from '../../api/patterns.ts'
 import { quotaNameProblem } from '../../api/quota-names.ts'
-import { mayAdministerAll } from '../../api/users.ts'
+import { isRestricted, mayAdministerAll } from '../../api/users.ts'
 import { actions, mayDo, principalOf, sentencesOf } from '../access-words.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { DialogButton } from '../components/dialog.tsx'
@@ -128,6 +128,9 @@ function Users({ view: { users, acls, superUsers } }: { view: AccessView }) {
   return (
     <>
       <h2>{counted(principals.size, 'user')}</h2>
+      {isRestricted(me.value) ? (
+        <p class="soft">ACLs on topics and groups that are not open to you are left out.</p>
+      ) : null}
       {principals.size === 0 ? <Empty text="There are no SCRAM users or ACLs yet." /> : null}
       <ul class="people">
         {[...principals].map(principal => (
@@ -171,7 +174,9 @@ function User(props: { principal: string; isSuper: boolean; hasPassword: boolean
             />
           </li>
         ))}
-        {!isSuper && acls.length === 0 ? <li class="soft">has no ACLs of its own</li> : null}
+        {!isSuper && acls.length === 0 ? (
+          <li class="soft">has no ACLs of its own{isRestricted(me.value) ? ' that you can see' : ''}</li>
+        ) : null}
       </ul>
     </>
   )

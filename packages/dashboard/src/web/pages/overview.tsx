@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import type { Brief } from '../../api/live.ts'
+import { isRestricted } from '../../api/users.ts'
 import { AlertHistory } from '../components/alert-history.tsx'
 import { ChartsHeading } from '../components/charts.tsx'
 import { Mark } from '../components/mark.tsx'
@@ -17,7 +18,7 @@ import {
   servicesOf,
   splitIn,
 } from '../health.ts'
-import { cluster, firing, freshness, isStale, lacks, live, nowMs } from '../live.ts'
+import { cluster, firing, freshness, isStale, lacks, live, me, nowMs } from '../live.ts'
 import { isFetching } from '../quorum-health.ts'
 import { range } from '../range.ts'
 import { ClusterCharts, useBrokers } from './brokers/cluster-charts.tsx'
@@ -258,7 +259,8 @@ function verdictOf(statements: readonly Statement[]): string {
   if (wrong > 0) return wrong === 1 ? 'One thing needs attention' : `${wrong} things need attention`
   // Ignore consumer groups here: a group without members stays in the unknown state even in a healthy
   // cluster.
-  return statements.some(({ state, href }) => state === 'unknown' && href !== '/groups')
-    ? 'Sampling the cluster …'
-    : 'The cluster is healthy'
+  if (statements.some(({ state, href }) => state === 'unknown' && href !== '/groups'))
+    return 'Sampling the cluster …'
+  // A restricted user gets no alerts about servers, such as that of a full disk.
+  return isRestricted(me.value) ? 'Nothing that is open to you needs attention' : 'The cluster is healthy'
 }

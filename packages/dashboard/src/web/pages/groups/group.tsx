@@ -22,7 +22,7 @@ import {
   sumOf,
 } from '../../group-reasons.ts'
 import { lagLines } from '../../lag-lines.ts'
-import { may, nowMs } from '../../live.ts'
+import { may, me, nowMs } from '../../live.ts'
 import { href } from '../../location.ts'
 import { range } from '../../range.ts'
 import { DeleteGroup, DeleteOffsets, ResetOffsets } from './group-dialogs.tsx'
@@ -125,6 +125,12 @@ function Reasons({ group }: { group: GroupDetails }) {
           Members: count(group.members.length),
         }}
       />
+      {me.value.topics === undefined ? null : (
+        <p class="footnote">
+          The lag and the partitions are those of your topics. The status, the trend and the charts also cover
+          any other topic that the group reads.
+        </p>
+      )}
       <ul class="plain">
         {reasonsOf(group, nowMs.value).map(reason => (
           <li key={reason} class="long-name">
