@@ -332,8 +332,10 @@ test('an open page shows the alert about a killed leader, its advice and its end
   await page.evaluate('globalThis.isFirstLoad = true')
   const leader = await cluster.leader()
   cluster.kill(leader)
-  await shows(page, /ZooKeeper leader changed from server-\d to server-\d/)
-  await shows(page, "The previous leader's log shows the reason")
+  // The leader change has a card of its own only for the moment until its cause fires.
+  const card = page.getByRole('listitem').filter({ hasText: 'ServerDown, critical' })
+  await shows(card, "Check the server's log, and start it again")
+  await shows(card, /ZooKeeper leader changed from server-\d to server-\d/)
   await cluster.until('the title counts it', async () => /^\(\d\) /.test(await page.title()))
   await keepPicture(page, 'firing')
   assert.deepEqual(await barriers(page), [])
