@@ -170,7 +170,7 @@ test('every page says that it is loading until the server answers', { skip }, as
 
 test('a topic’s configs begin with its retention, can be searched, and take units', { skip }, async () => {
   await using page = await open(`/topics/${topic}/settings`)
-  await shows(page, '6 partitions, replication factor 1')
+  await shows(page, '6 partitions (counted by offsets), replication factor 1')
   const first = page.getByRole('row').first()
   const changeRetention = async (value: string) => {
     await first.getByRole('button', { name: 'Change retention.ms' }).click()
