@@ -75,8 +75,6 @@ export class Enrolment {
       rack: this.#options.rackId ?? null,
       transactionalId: this.transactionalId,
       producers: this.producers,
-      hasWatermarks: true,
-      combinesReports: true,
       rebalanceRequests: this.rebalanceRequests,
     })
   }
