@@ -111,6 +111,7 @@ function record(part: string, outcome: Pick<Row, 'result'> & Partial<Row>): void
 
 /** Downloads the programs that a part tests against, and returns the names of those that cannot be had. */
 async function missingPrerequisitesOf(part: string): Promise<string[]> {
+  if (part === 'power-cuts') return canUseLoopDevices() ? [] : ['root and loop devices']
   const paths = scenarios.filter(scenario => `interop-${scenario.part}` === part).map(({ path }) => path)
   const missing = []
   for (const peer of peersOf(paths)) {
@@ -138,4 +139,8 @@ function ageOf(earlier: string): number {
 function positive(text: string): number {
   if (!/^[1-9]\d{0,5}$/.test(text)) throw new InvalidArgumentError('Give a whole number of at least 1.')
   return Number(text)
+}
+
+function canUseLoopDevices(): boolean {
+  return process.getuid?.() === 0 && spawnSync('losetup', ['--find']).status === 0
 }
