@@ -799,7 +799,6 @@ export interface Work {
     readonly producers?: readonly string[];
     readonly matches?: readonly (readonly string[])[];
     readonly inputs?: readonly (readonly string[])[];
-    readonly hasWatermarks?: true;
     readonly reporting: {
         readonly assignment: number;
         readonly reporters: readonly string[];
