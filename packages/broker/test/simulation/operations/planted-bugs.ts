@@ -62,8 +62,8 @@ export const plantedBugs: Readonly<Record<string, PlantedBug & { needs: Partial<
   'an undelete fails because a consumer has recreated the topic': {
     needs: { changesTopics: true },
     file: 'kafka-client/src/admin/undelete.ts',
-    right: 'offset > 0) ? nameIsTaken',
-    wrong: 'offset >= 0) ? nameIsTaken',
+    right: 'ends.some(({ offset }) => offset > 0) ? `',
+    wrong: 'ends.some(({ offset }) => offset >= 0) ? `',
   },
   'a transaction that ends while its topic is deleted gets no marker': {
     needs: { changesTopics: true, hasTransactions: true },
