@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
 import { Dashboard } from '@vivarium/dashboard'
 import {
   Admin,
@@ -921,6 +924,18 @@ test('mistakes about znodes and quotas are refused with their reason', async () 
     [await setQuota('*', 1e9), await setQuota('*', null), await setQuota(null, 1e9)],
     [400, 200, 200],
   )
+})
+
+test('a request that is too large is refused only at its end, so that a slow sender sees the reason', async () => {
+  const half = Buffer.alloc(3e6)
+  const headers = { 'content-type': 'application/json', 'content-length': 2 * half.length }
+  const upload = request(`${origin}/znodes`, { method: 'POST', headers })
+  const answered = once(upload, 'response')
+  upload.write(half)
+  assert.equal(await Promise.race([answered, delay(700, 'unanswered')]), 'unanswered')
+  upload.end(half)
+  const [response] = await answered
+  assert.equal(response.resume().statusCode, 413)
 })
 
 test('an undelete that is refused advises no flag of the command line', async () => {

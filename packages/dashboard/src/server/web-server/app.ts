@@ -15,13 +15,17 @@ import { type GuardOptions, guard } from './guard.ts'
 import type { WebFiles } from './web-files.ts'
 
 const maxBodyBytes = 4 * 1024 * 1024
+const maxDiscardedBytes = 64 * 1024 * 1024
 
 /** A file of records may have any size, because it is read as a stream. */
 function isImport(c: Context): boolean {
   return /^\/api\/topics\/[^/]+\/import$/.test(c.req.path) && !hasJsonBody(c)
 }
 
-function refuseLargeBody(c: Context): Response {
+/** An answer before the end of the body would close the connection, and a slow sender would never see that answer. */
+async function refuseLargeBody(c: Context): Promise<Response> {
+  if (Number(c.req.header('content-length')) <= maxDiscardedBytes)
+    await c.req.raw.body!.pipeTo(new WritableStream())
   return c.json(
     { error: 'Nothing was changed, because the request is larger than 4 MiB. Send less at a time.' },
     413,
