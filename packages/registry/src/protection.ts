@@ -33,7 +33,7 @@ export function unencryptedListener(brokers: Brokers, listeners: readonly Listen
   return brokers.tls ? listeners.find(listener => isExposed(listener) && listener.tls === null) : undefined
 }
 
-/** Refuses a registry whose default login would do that. `fix` names the ways out. */
+/** Refuses a registry whose default login would expose passwords. `fix` names the ways out. */
 export function refuseUnencryptedLogin(
   brokers: Brokers,
   listeners: readonly Listener[],
