@@ -61,6 +61,8 @@ test('doctor names a users file and an alerts file that their servers reject', a
     const { exitCode, stdout } = await runCommand('doctor', paths)
     assert.match(stdout, /^✘ .*people\.temp\.topics.*keeps its previous users/m)
     assert.match(stdout, /^✘ .*NoSuchRule.*keeps its previous rules/m)
+    for (const path of [peopleFile, alertsFile])
+      assert.equal(stdout.split(path).length, 2, `${path} is named once in: ${stdout}`)
     assert.equal(exitCode, 1)
   }
 })

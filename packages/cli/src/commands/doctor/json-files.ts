@@ -67,7 +67,9 @@ async function examine(path: string, effect: string, read: () => Promise<Finding
     return await read()
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    const [text, fix = 'correct the file'] = error.message.split('. Fix: ')
+    // The finding's subject is the path, with which most messages begin too.
+    const prefix = [`${path}: `, `${path} `].find(start => error.message.startsWith(start)) ?? ''
+    const [text, fix = 'correct the file'] = error.message.slice(prefix.length).split('. Fix: ')
     return [problem(path, `${text}. ${effect}`, fix)]
   }
 }
