@@ -82,7 +82,7 @@ export const topicKeys: Readonly<Record<string, TopicKey>> = {
   'message.timestamp.type': topicKey(string('CreateTime', 'Timestamp type of records. CreateTime: the producer’s clock. LogAppendTime: the broker’s clock.', { oneOf: ['CreateTime', 'LogAppendTime'] }), 'log.message.timestamp.type'),
   'min.cleanable.dirty.ratio': topicKey(double(0.5, 'Minimum dirty ratio: a partition is compacted once this fraction of its bytes is new since the last compaction.', { min: 0, max: 1 }), 'log.cleaner.min.cleanable.ratio'),
   'min.compaction.lag.ms': topicKey(long(0, 'Records younger than this are not compacted.', { min: 0 }), 'log.cleaner.min.compaction.lag.ms'),
-  'min.insync.replicas': topicKey(int(1, 'Minimum number of in-sync replicas for a write with acks=all to succeed.', { min: 1 }), 'min.insync.replicas'),
+  'min.insync.replicas': topicKey(int(1, 'Minimum number of in-sync replicas for a write with acks=all to succeed. If neither the topic nor the broker sets it, it is 2 for a partition with three or more replicas, and otherwise 1.', { min: 1 }), 'min.insync.replicas'),
   'preallocate': topicKey(boolean(false, 'Whether new segment files are preallocated at their full size.'), 'log.preallocate'),
   'remote.storage.enable': topicKey(boolean(false, 'Whether to copy closed segments to remote storage (tiered storage).')),
   'remote.log.copy.disable': topicKey(boolean(false, 'Whether to stop copying segments to remote storage. Those already there stay readable.')),

@@ -25,7 +25,7 @@ const shutdownTimeoutMs = 1_000
 
 /** The two ways to end the outage of a partition whose last in-sync replica is outdated. */
 export const outdatedLogFix =
-  'Fix: start all its replicas. If it stays offline, mount the newest volume and restart the broker, or run kafka-leader-election.sh --election-type unclean, which prefers the replica with the most records'
+  'Fix: start all its replicas. If it stays offline, mount the newest volume and restart the broker, or run kafka-leader-election.sh --election-type unclean --all-topic-partitions, which prefers the replica with the most records'
 
 interface LogIdentity {
   readonly topic: string

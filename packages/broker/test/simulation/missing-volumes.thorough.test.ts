@@ -49,7 +49,7 @@ test('the partition has no leader until the broker returns with its volume, and 
   const { leaderEpoch } = site.state()!
   await site.world.pass(20_000)
   assert.deepEqual([site.leader(), site.state()!.leaderEpoch], [-1, leaderEpoch])
-  const ways = /mount the volume.*--election-type unclean/
+  const ways = /mount the volume.*--election-type unclean --all-topic-partitions/
   assert.match(site.server(1).log, ways)
   assert.match(site.server(1).broker!.problems().join(), ways)
 

@@ -279,7 +279,7 @@ export const clientRules: readonly Rule[] = [
     impact: harm(78, (verb, { detail }) => `New connections of ${detail} ${verb('fail', 'failed')}`),
     silencedBy: 'own process',
     advice:
-      "Give the clients the new password, or set the old password again. Open connections keep working until they reconnect. The brokers' logs name the addresses.",
+      "Give the clients the new password, or set the old password again. A new password closes no open connection, but Vivarium's brokers close those of a deleted credential. The brokers' logs name the addresses.",
     find: view =>
       distinct(
         failuresOf(view, 'login')

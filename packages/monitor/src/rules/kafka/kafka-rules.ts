@@ -293,7 +293,7 @@ export const kafkaRules: readonly Rule[] = [
     impact: harm(20, slow('Writes to Kafka')),
     silencedBy: 'own process',
     advice:
-      'With acks=all, a write waits for the slowest in-sync replica. Look for a busy disk or network, or reassign partitions to other brokers.',
+      'With acks=all, and on Vivarium’s brokers usually with acks=1 too, a write waits for the slowest in-sync replica. Look for a busy disk or network, or reassign partitions to other brokers.',
   }),
   brokersThat({
     name: 'CanarySlow',

@@ -54,7 +54,7 @@ export const layoutRules: readonly Rule[] = [
     impact: null,
     silencedBy: 'own process',
     advice:
-      "Raise the topics' replication factor with *Reassign partitions* on the Brokers page, or with kafka-reassign-partitions. For new topics, set default.replication.factor=3.",
+      "Raise the topics' replication factor with *Reassign partitions* on the Brokers page, or with kafka-reassign-partitions. New topics get three replicas, unless their creator or default.replication.factor asks for fewer.",
   }),
   partitionsWith('needAll', {
     name: 'NoSpareReplica',
@@ -78,7 +78,8 @@ export const layoutRules: readonly Rule[] = [
     causes: ['kafka'],
     impact: null,
     silencedBy: 'any broker',
-    advice: 'Leadership is imbalanced. Run kafka-leader-election --election-type PREFERRED.',
+    advice:
+      'Leadership is imbalanced. Run kafka-leader-election.sh --election-type preferred --all-topic-partitions.',
     find: ({ brokers }, { above }) => {
       if (brokers === null || brokers.partitions === 0) return []
       const value = brokers.notPreferred / brokers.partitions
