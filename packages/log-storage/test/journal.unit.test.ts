@@ -385,3 +385,17 @@ test('a replay does not start the retention of a segment again', async () => {
   const recovered = (await scene.open(synced)).get('t', 0)!.segments[0]!
   assert.ok(Math.abs(recovered.changedMs - changedMs) < 1_000, `${recovered.changedMs - changedMs} ms later`)
 })
+
+test('a recovery spends no write on the indexes of the active segment, and a graceful shutdown stores them', async () => {
+  const scene = await new Scene(1).begin()
+  const values = Array.from({ length: 20 }, (_, i) => `value ${i}`)
+  await scene.writeAll(...values)
+  const indexBytes = async () =>
+    (await scene.run(scene.doors.disk.stat(segment.replace(/log$/, 'index'))))!.sizeBytes
+  scene.machine.kill()
+  assert.deepEqual(await scene.restart(), ['first', ...values])
+  assert.equal(await indexBytes(), 0)
+  assert.deepEqual(await scene.run(valuesFrom(scene.log, 20)), ['20:value 19'])
+  await scene.run(scene.directory.close())
+  assert.ok((await indexBytes()) > 0)
+})

@@ -27,6 +27,8 @@ import { planReplay } from './replay-plan.ts'
 
 /** The position of a batch's CRC. */
 const checksumPosition = 17
+/** Syncs that overlap share a commit of the file system. At startup, no client's write waits behind them. */
+const parallelReplays = 64
 
 interface ReplayOptions {
   /** Durably removes the record that a journal exists; null if there is no such record. */
@@ -55,7 +57,7 @@ export async function replayJournal(
     log.error(
       `The journal of ${path} is ${isMissing ? 'missing' : 'damaged'}, so its logs may lack acknowledged records`,
     )
-  await eachInParallel(copies, async ([name, ofLog]) => {
+  const replay = async ([name, ofLog]: [string, Copy[]]) => {
     try {
       await replayLog(world, join(path, name), ofLog)
     } catch (error) {
@@ -63,7 +65,8 @@ export async function replayJournal(
       isComplete = false
       log.error(`${name} may lack acknowledged records, because the journal cannot be replayed`, error)
     }
-  })
+  }
+  await eachInParallel(copies, replay, parallelReplays)
   if (!isComplete) await options.onLostRecords()
   await options.removeRecord?.()
   // The newer file may void copies in the older one, so it must not go first.
