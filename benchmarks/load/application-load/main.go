@@ -26,8 +26,9 @@ import (
 
 const (
 	recordBytes = 1000
-	// A producer at full speed then buffers less than Java's 32 MB. With the default of 50,000, a run would mostly drain its buffers.
-	maxBufferedRecords = 5000
+	// All producers together buffer this many, which is less than Java's 32 MB. With the default of 50,000 for each, a run at full speed
+	// would mostly drain its buffers.
+	maxBufferedRecords = 20000
 	// Records that have not arrived this long after a run count as lost.
 	drainTimeout = 60 * time.Second
 )
@@ -60,7 +61,7 @@ func main() {
 	produce := func(codec string, rate, seconds float64) result {
 		for len(producers[codec]) < *producerCount {
 			producers[codec] = append(producers[codec], connect(bootstrap,
-				kgo.DefaultProduceTopic(topic), kgo.MaxBufferedRecords(maxBufferedRecords),
+				kgo.DefaultProduceTopic(topic), kgo.MaxBufferedRecords(maxBufferedRecords / *producerCount),
 				kgo.ProducerLinger(5*time.Millisecond), kgo.ProducerBatchCompression(codecs[codec])))
 		}
 		return run(producers[codec], rate, seconds)
