@@ -16,15 +16,13 @@ export function ratioTitleOf(side: string): string {
 const headlines: Readonly<Record<string, string>> = {
   'one server: reads, pipelined': 'ZooKeeper reads, one server',
   'three servers: writes through the leader, pipelined': 'ZooKeeper writes, three servers',
-  'produce, 16 KB batches': 'Kafka writes, one broker, 16 KB batches',
-  'produce, 1 MB batches': 'the same with 1 MB batches',
-  'produce, 1 MB batches, fsync on': 'the same if Apache syncs too',
-  'three brokers, acks=all, 16 KB batches': 'three brokers, `acks=all`, 16 KB batches',
+  'produce, 1 MB batches': 'Kafka writes, one broker, a burst that fits into memory',
+  'produce, 1 MB batches, until the disk has them': 'the same, until the disk has them',
   'production path': 'three brokers, TLS, zstd, 100 partitions, from producer to consumer',
-  'production path at 5,000 records/s: median':
-    'three brokers, TLS, zstd, 100 partitions, 5,000 records/s, median latency from producer to consumer',
+  'production path at 5,000 records/s: median': 'median latency of that path, at 5,000 records/s',
   'memory after the load (PSS), three brokers': 'memory of three brokers after load',
   'failover, kill -9 of a broker: longest write, Java': 'stall of writes after `kill -9` of a broker',
+  'count by key and minute, exactly once': 'a stream application that counts, exactly once',
 }
 
 /** The names under which the summary shows other rows, if they have the worst ratio. */
@@ -59,6 +57,7 @@ export function isMainWorkload(workload: string): boolean {
 const widestInterval = 1.5
 const ratioPrefix = 'ratio to '
 const originPrefix = 'Measured with '
+const usualOriginPrefix = 'Unless a section says otherwise, it was measured with '
 
 /** The suite `kafka` has several sections. The first pattern that matches a workload names its section. */
 const kafkaSections: readonly (readonly [RegExp, string])[] = [
@@ -98,16 +97,15 @@ export function withResults(page: string, methods: Readonly<Record<string, strin
     ]
     sections.set(title, { origin, rows: [...new Map(all.map(row => [row.workload, row])).values()] })
   }
-  const body = Object.entries(methods).map(([title, method]) => {
-    const section = sections.get(title)
-    const results = section?.rows.length
-      ? `${tableOf(section.rows)}\n\n${originPrefix}${section.origin}.`
-      : 'No figures are published.'
-    return `## ${title}\n\n${method}\n\n${results}`
-  })
+  const usualOrigin = usualOriginOf([...sections.values()])
+  const body = Object.entries(methods).map(
+    ([title, method]) => `## ${title}\n\n${method}\n\n${figuresOf(sections.get(title), usualOrigin)}`,
+  )
   return `# Benchmarks
 
 ${summaryOf([...sections.values()].flatMap(({ rows }) => rows))}
+
+${usualOriginPrefix}${usualOrigin}.
 
 **Reading the tables**
 
@@ -119,7 +117,7 @@ ${summaryOf([...sections.values()].flatMap(({ rows }) => rows))}
 - A ratio is marked as a tie if its interval includes 1, and as a loss if the whole interval favours the other system.
 - A ratio that favours Vivarium is left out if the other system was still warming up ("not warm"), and so is a win whose interval reaches
   beyond ${widestInterval} times the estimate ("too noisy"). A ratio that favours the other system is never left out.
-- The summary shows losses in bold, and ends with the worst loss against Apache and the worst result of all. Each section names its commit and its machine.
+- The summary shows losses in bold, and ends with the worst loss against Apache and the worst result of all.
 
 **Method**
 
@@ -145,13 +143,27 @@ ${body.join('\n\n')}
 `
 }
 
+/** The commit and the machine of most sections, which the page names only once. */
+function usualOriginOf(sections: readonly Section[]): string {
+  const measured = sections.filter(({ rows }) => rows.length > 0)
+  const byOrigin = [...Map.groupBy(measured, ({ origin }) => origin)]
+  return byOrigin.sort(([, a], [, b]) => b.length - a.length)[0]![0]
+}
+
+function figuresOf(section: Section | undefined, usualOrigin: string): string {
+  if (!section?.rows.length) return 'No figures are published.'
+  const table = tableOf(section.rows)
+  return section.origin === usualOrigin ? table : `${table}\n\n${originPrefix}${section.origin}.`
+}
+
 function sectionOf(suite: string, workload: string): string {
   return suite === 'Kafka' ? `Kafka: ${kafkaSections.find(([pattern]) => pattern.test(workload))![1]}` : suite
 }
 
 /** The sections of the page, by their titles. */
 function sectionsOf(page: string): Map<string, Section> {
-  const sections = page.split(/^## /m).slice(1)
+  const [head, ...sections] = page.split(/^## /m)
+  const usualOrigin = sentenceAfter(usualOriginPrefix, head!)
   return new Map(
     sections.map(text => {
       const [title, ...lines] = text.split('\n')
@@ -159,11 +171,15 @@ function sectionsOf(page: string): Map<string, Section> {
         .filter(line => line.startsWith('| '))
         .map(line => line.slice(2, -2).split(' | '))
       const rows = cells.map(row => Object.fromEntries(row.map((cell, i) => [columns![i], cell])))
-      const origin =
-        lines.findLast(line => line.startsWith(originPrefix))?.slice(originPrefix.length, -1) ?? ''
-      return [title!, { origin, rows }]
+      return [title!, { origin: sentenceAfter(originPrefix, text) ?? usualOrigin ?? '', rows }]
     }),
   )
+}
+
+/** Returns the rest of the line that begins with `prefix`, without its full stop. */
+function sentenceAfter(prefix: string, text: string): string | undefined {
+  const line = text.split('\n').findLast(line => line.startsWith(prefix))
+  return line?.slice(prefix.length, -1)
 }
 
 /** The ratios that a row shows. An `advantage` above 1 favours Vivarium. */

@@ -22,29 +22,35 @@ function save(page: string, suite: string, rows: Row[], origin = 'commit 1234'):
 test('the summary shows only losses in bold, and ends with the worst losses to Apache and to any peer', () => {
   const page = save('', 'Kafka', [
     row('cold history: read', { apache: faster, kraft: [400, 400, 400] }),
-    row('produce, 16 KB batches', { baseline: faster, apache: similar, kraft: faster }),
-    row('produce, 1 MB batches', { apache: slower, kraft: slower }),
+    row('produce, 1 MB batches', { baseline: faster, apache: similar, kraft: faster }),
+    row('produce, 1 MB batches, until the disk has them', { apache: slower, kraft: slower }),
   ])
   assert.deepEqual(page.split('\n\n')[1]!.split('\n').slice(2), [
-    '| Kafka writes, one broker, 16 KB batches | 100 MB/s | 111 MB/s | 0.90x (0.58–1.41) tie |',
-    '| the same with 1 MB batches | 100 MB/s | 50.0 MB/s | 2.00x (2.00–2.00) |',
+    '| Kafka writes, one broker, a burst that fits into memory | 100 MB/s | 111 MB/s | 0.90x (0.58–1.41) tie |',
+    '| the same, until the disk has them | 100 MB/s | 50.0 MB/s | 2.00x (2.00–2.00) |',
     '| cold history: read | 100 MB/s | 200 MB/s | **0.50x (0.50–0.50) loss** |',
     '| cold history: read | 100 MB/s | Kafka 4: 400 MB/s | **0.25x (0.25–0.25) loss** |',
   ])
   assert.doesNotMatch(page, /baseline/)
 })
 
-test('each section has the rows of one commit, and names that commit', () => {
+test('each section has the rows of one commit', () => {
   const page = save('', 'Recovery', [row('restore 1,000 MB', {})])
   assert.match(
     save(page, 'Recovery', [row('undelete', {})]),
     /\| restore 1,000 MB \| MB\/s \| 100 \(100–100\) \| 3 \|/,
   )
   assert.doesNotMatch(save(page, 'Recovery', [row('undelete', {})], 'commit 5678'), /restore 1,000 MB/)
-  assert.match(
-    save(page, 'Idle', [row('idle', {})], 'commit 5678'),
-    /restore 1,000 MB.*commit 1234.*\| idle .*commit 5678/s,
-  )
+})
+
+test('the commit of most sections stands once, and any other section names its own', () => {
+  const ofOneCommit = save(save('', 'Scale', [row('start', {})]), 'Recovery', [row('restore', {})])
+  assert.equal(ofOneCommit.match(/commit 1234/g)!.length, 1)
+  const mixed = save(ofOneCommit, 'Idle', [row('idle', {})], 'commit 5678')
+  assert.match(mixed, /commit 1234.*\| start .*\| restore .*\| idle .*commit 5678/s)
+  const mostlyNew = save(mixed, 'Scale', [row('start', {})], 'commit 5678')
+  assert.match(mostlyNew, /commit 5678.*\| start .*\| restore .*commit 1234.*\| idle /s)
+  assert.equal(mostlyNew.match(/commit 5678/g)!.length, 1)
 })
 
 test('a win is left out if the peer was cold or the interval is wide, but a loss never is', () => {
