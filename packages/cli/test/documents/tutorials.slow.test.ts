@@ -59,9 +59,8 @@ async function readerOf(t: TestContext, commands: string[][]) {
 type Reader = Awaited<ReturnType<typeof readerOf>>
 
 test('the README and then the tutorial can be followed on the same cluster', async t => {
-  const commands = ["Use Apache's tools", 'Turn logs into alerts'].flatMap(heading =>
-    commandsIn('README.md', heading),
-  )
+  const headings = ['Write and read a record', "Use Apache's tools", 'Turn logs into alerts']
+  const commands = headings.flatMap(heading => commandsIn('README.md', heading))
   const reader = await readerOf(t, commands)
   await t.test('the programs of the README run in a clone', () => runReadmePrograms(reader))
   await t.test('the commands of the README work', () => tryReadme(reader, commands))
@@ -87,6 +86,9 @@ async function runReadmePrograms({ cluster }: Reader): Promise<void> {
 }
 
 async function tryReadme({ cluster, start, run }: Reader, commands: string[][]): Promise<void> {
+  assert.match(await run(), /greetings/)
+  await run()
+  assert.equal(await run(), 'hello, world\n')
   assert.match(await run(), /Created topic news/)
   await run()
   const consumer = start()
