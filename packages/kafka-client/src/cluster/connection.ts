@@ -93,7 +93,7 @@ interface Waiting {
 }
 
 /** How this client introduces itself to brokers. */
-export const software = { clientSoftwareName: 'vivarium', clientSoftwareVersion: '0.7.0' }
+export const software = { clientSoftwareName: 'vivarium', clientSoftwareVersion: '0.8.0' }
 
 /** A connection to a broker. Chooses the newest version of each request that both sides support. */
 export class BrokerConnection {

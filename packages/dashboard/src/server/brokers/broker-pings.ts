@@ -8,7 +8,7 @@ import { reportIfBug } from '@vivarium/platform/internal/base'
  */
 const timeoutMs = 5_000
 /** Name of this program in its requests. */
-export const software = { clientSoftwareName: 'vivarium-dashboard', clientSoftwareVersion: '0.7.0' }
+export const software = { clientSoftwareName: 'vivarium-dashboard', clientSoftwareVersion: '0.8.0' }
 
 /** Finds out which brokers can be asked for data. */
 export async function pingBrokers(
