@@ -1,19 +1,17 @@
 import {
   Cluster,
   type ClusterOptions,
-  errorCodes,
   KafkaError,
   Producer,
   type ReceivedRecord,
   readTopics,
-  ServerError,
 } from '@vivarium/kafka-client'
 import { compress, compressionTypes, decompress } from '@vivarium/kafka-protocol'
 import { backoff, type Clock, type Log, sleep } from '@vivarium/platform'
 import { reportIfBug, tryParseJson } from '@vivarium/platform/internal/base'
 import { entriesIn, type LogTopic } from '../collect/log-topics/topic-logs.ts'
 import { untilReplicated } from './replicated.ts'
-import { isOptional, MonitorTopics } from './topics.ts'
+import { MonitorTopics } from './topics.ts'
 
 export interface Outgoing {
   topic: string
@@ -40,13 +38,6 @@ const logAfterMs = 10_000
 /** A fetch returns as soon as records arrive, so a long wait adds no latency and saves requests. */
 const fetchMaxWaitMs = 5_000
 const replicationCheckMs = 5_000
-/** A denied request is repeated rarely, because the brokers log each denial. */
-const deniedRetryMs = 60_000
-const denialCodes: readonly number[] = [
-  errorCodes.TOPIC_AUTHORIZATION_FAILED,
-  errorCodes.CLUSTER_AUTHORIZATION_FAILED,
-  errorCodes.POLICY_VIOLATION,
-]
 
 const gzip = compressionTypes.indexOf('gzip')
 const maxDecompressedBytes = 2 ** 28
@@ -79,8 +70,6 @@ export class Connection {
   readonly #world: { clock: Clock; log: Log }
   readonly #closing = new AbortController()
   readonly #producers = new Map<string, Producer>()
-  /** The latest denial of each optional topic, with its time. */
-  readonly #denials = new Map<string, { problem: string; atMs: number }>()
   #creating: Promise<void> | null = null
 
   constructor(
@@ -131,37 +120,6 @@ export class Connection {
       await sleep(clock, backoff(retries, attempt), this.signal)
     }
     return null
-  }
-
-  /** Like `retry`, for a task that uses one topic. If ACLs deny an optional topic, that holds up no other topic. */
-  retryWith<T>(topic: string, what: string, task: () => Promise<T>): Promise<T | null> {
-    if (!isOptional(topic)) return this.retry(what, task)
-    const { clock } = this.#world
-    return this.retry(what, async () => {
-      try {
-        await this.topics.createOptional(topic)
-        return await task()
-      } catch (error) {
-        if (error instanceof ServerError && denialCodes.includes(error.code)) {
-          const problem = `The monitor may not ${what}. Let it create, read and write the topic ${topic}`
-          this.#denials.set(topic, { problem, atMs: clock.monotonicMs() })
-          await sleep(clock, deniedRetryMs, this.signal)
-        }
-        throw error
-      }
-    })
-  }
-
-  /** Resolves when an optional topic exists, or the connection is closed. */
-  async create(topic: string): Promise<void> {
-    await this.retryWith(topic, `write to ${topic}`, async () => {})
-  }
-
-  /** The problem of each optional topic that the monitor may not use, by its name. */
-  get denials(): Record<string, string> {
-    const sinceMs = this.#world.clock.monotonicMs() - 2 * deniedRetryMs
-    const recent = [...this.#denials].filter(([, { atMs }]) => atMs > sinceMs)
-    return Object.fromEntries(recent.map(([topic, { problem }]) => [topic, problem]))
   }
 
   /**

@@ -11,7 +11,7 @@ export interface RaisedEvents {
 
 /** Reads the alerts of users' programs until the connection is closed. An aborted transaction raises none. */
 export async function followRaisedAlerts(connection: Connection, events: RaisedEvents): Promise<void> {
-  await connection.retryWith(raisedAlerts.name, 'read the alerts of programs', async () => {
+  await connection.retry('read the alerts of programs', async () => {
     const known = Object.entries(events.raisedOffsets())
     const offsets = new Map(known.map(([partition, offset]) => [Number(partition), offset]))
     for await (const records of connection.follow(raisedAlerts.name, offsets, { isReadCommitted: true }))

@@ -69,9 +69,7 @@ export class RecordBuffer {
       }
       this.#sending = records
       this.#sentMs = this.#world.clock.monotonicMs()
-      await connection.retryWith(this.#name, `write to ${this.#name}`, () =>
-        connection.send(this.#name, records),
-      )
+      await connection.retry(`write to ${this.#name}`, () => connection.send(this.#name, records))
       if (connection.signal.aborted) return
       this.#sending = []
       this.#sentMs = null

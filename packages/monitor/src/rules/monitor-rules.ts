@@ -55,7 +55,7 @@ export const monitorRules: readonly Rule[] = [
   }),
   rule({
     name: 'MonitorDegraded',
-    when: 'the monitor cannot save its state, use alerts.json or a secret, read the metrics of a live broker, list the groups or use one of its topics, or its topics have too few replicas',
+    when: 'the monitor cannot save its state, use alerts.json or a secret, read the metrics of a live broker, or list the groups, or its topics have too few replicas',
     severity: 'warning',
     forSeconds: 15,
     causes: ['kafka', 'zookeeper'],
