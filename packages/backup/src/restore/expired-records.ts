@@ -1,7 +1,7 @@
 /**
  * Notices when retention has deleted restored records before their restore is complete.
  *
- * Brokers before 0.7 count retention from the records' timestamps, so they may delete an old backup within
+ * Apache's brokers count retention from the records' timestamps, so they may delete an old backup within
  * minutes, and `retention.bytes` can do so on any broker.
  *
  * An operator who is warned of this will interrupt the restore, and resume it with a longer

@@ -2,12 +2,12 @@
  * Keeps the rows of a table that is read from a topic, also where its changelog does not have them yet.
  *
  * The topic cannot restore the table, because retention removes old rows, and compaction removes the version that was
- * current at the task's offset. So the table has a changelog. But that changelog is empty after an upgrade from release
- * 0.6, and falls behind whenever an instance of that release has the task. The rows are then spread over three places,
- * each of which may have some that the others lack: the changelog, a state folder, and the topic.
+ * current at the task's offset. So the table has a changelog. But release 0.6 and earlier ones wrote no such changelog,
+ * so in the state that they have stored, it is empty or behind. The rows are then spread over three places, each of
+ * which may have some that the others lack: the changelog, a state folder, and the topic.
  *
- * A task therefore commits a note with the offset of the topic that the changelog covers. Release 0.6 drops the note.
- * A folder has a checkpoint in the topic too, which that release writes without `isLogged`.
+ * A task therefore commits a note with the offset of the topic that the changelog covers. Stored state of 0.6 has no note.
+ * A folder has a checkpoint in the topic too, which that release wrote without `isLogged`.
  *
  * | note covers the offset | folder             | restore                                                              |
  * |------------------------|--------------------|----------------------------------------------------------------------|
@@ -19,7 +19,7 @@
  *
  * Invariants:
  * - A note is committed only when the changelog alone restores the table at that offset.
- * - A folder has all records before its checkpoint in the topic, so release 0.6 can continue from there.
+ * - A folder has all records before its checkpoint in the topic, so a merge can continue from there.
  */
 import { crc32 } from 'node:zlib'
 import type { Cluster, PartitionOffset } from '@vivarium/kafka-client'
