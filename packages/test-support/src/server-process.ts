@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { serverEnvironment } from '@vivarium/platform/internal'
 
@@ -61,4 +62,10 @@ export class ServerProcess {
     this.signal(signal)
     await closed
   }
+}
+
+/** Starts the program of a package from the sources in a clone of an earlier release. */
+export function startInClone(clone: string, name: string, args: readonly string[]): ServerProcess {
+  const main = join(clone, 'packages', name, 'src/main.ts')
+  return new ServerProcess(process.execPath, ['--conditions=source', main, ...args])
 }
