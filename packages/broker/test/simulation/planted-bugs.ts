@@ -43,11 +43,6 @@ export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
     right: 'followed.partition.log.whenWritten(uses.add())',
     wrong: 'void followed',
   },
-  'acknowledges records before their sync': {
-    file: 'log-storage/src/log-writer.ts',
-    right: '? Math.min(this.#readableOffset, this.#recoverableOffset)',
-    wrong: '? this.#readableOffset',
-  },
   'forgets an ISR when the controller does not answer': {
     file: `${replication}/isr-changes.ts`,
     right: 'this.#waiting.push(...sent)',
@@ -222,7 +217,6 @@ const requirements: Readonly<Record<string, Parameters<typeof requireFeatures>[0
   ...Object.fromEntries(Object.keys(repairBugs).map(name => [name, ['isAboutDamage'] as const])),
   ...Object.fromEntries(Object.keys(machineBugs).map(name => [name, ['isAboutMachines'] as const])),
   'counts records as durable that are not synced': ['isSynced'],
-  'acknowledges records before their sync': ['isSynced'],
   'takes a sync for proof that the one before, which failed, did its work': ['isSynced'],
   'releases the journal before the segments are synced': ['isSynced'],
   'replays records that a truncation or a compaction has removed': ['isSynced', 'hasLongJournal'],

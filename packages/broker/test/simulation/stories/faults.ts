@@ -67,6 +67,17 @@ export function faultsOn(stage: Stage): Steps {
       for (const victim of brokers) strike(victim)
     },
   })
+  const powerLossOfAll = ofAll('power loss of all', losePower)
+  /** Only slow syncs leave an acknowledgement enough time to overtake those of all replicas. */
+  const powerLossDuringSyncs = () => {
+    const extraSyncMs = 30
+    stage.tell('slow syncs of all')
+    for (const { machine } of brokers) machine.disk.faults = { ...machine.disk.faults, extraSyncMs }
+    timeline.after(chance.below(2 * extraSyncMs), () => {
+      const hasHealed = unlucky.machine.disk.faults.extraSyncMs === 0
+      if (!hasHealed) powerLossOfAll['power loss of all']!()
+    })
+  }
   const common = (name: Fault) =>
     ofOne(name, victim => faults[name]({ world, victim, servers: brokers, folders }))
 
@@ -78,7 +89,7 @@ export function faultsOn(stage: Stage): Steps {
     ...(durability !== 'min.insync.replicas=1' && ofOne('older snapshot', revertDisk, () => unlucky)),
     ...ofAll('kill of all', kill),
     ...ofAll('shutdown of all', shutDown),
-    ...(durability !== 'no syncs' && ofAll('power loss of all', losePower)),
+    ...(durability !== 'no syncs' && { ...powerLossOfAll, 'power loss during syncs': powerLossDuringSyncs }),
     ...common('freeze'),
     ...common('cut off'),
     ...common('hung disk'),

@@ -10,6 +10,11 @@ const shared = [
 ]
 
 /** Bugs to test the simulation itself: `npm run sim -- stories --planted` puts each into the real code. */
-export const plantedBugs: Readonly<Record<string, PlantedBug>> = Object.fromEntries(
-  shared.map(name => [name, ofLongRuns[name]!]),
-)
+export const plantedBugs: Readonly<Record<string, PlantedBug>> = {
+  ...Object.fromEntries(shared.map(name => [name, ofLongRuns[name]!])),
+  'acknowledges records before their sync': {
+    file: 'log-storage/src/log-writer.ts',
+    right: '? Math.min(this.#readableOffset, this.#recoverableOffset)',
+    wrong: '? this.#readableOffset',
+  },
+}
