@@ -6,7 +6,7 @@ import { loadImage } from './kubernetes.ts'
 import { onMachine, type Sandbox } from './sandbox.ts'
 
 /** The commit of the last release, from which the scenarios upgrade. */
-export const lastRelease = '5160aee4'
+export const lastRelease = '1758b723'
 
 /** Whether this clone has the commit. A shallow clone does not. */
 export async function hasRelease(commit: string): Promise<boolean> {

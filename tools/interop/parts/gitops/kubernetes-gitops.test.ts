@@ -19,13 +19,13 @@ const earlier = {
   broker: { replicas: 3 },
   monitor: { replicas: 1 },
   registry: { replicas: 1 },
+  networkPolicy: { enabled: true },
   sasl: { enabled: true, authorization: true, users: [billing, leaver] },
   topics: [{ name: 'orders', config: { 'retention.ms': -1, 'compression.type': 'gzip' } }],
 }
 const values = {
   ...earlier,
   image: { tag: 'latest' },
-  networkPolicy: { enabled: true },
   registry: { ...earlier.registry, authentication: false },
   sasl: { ...earlier.sasl, users: [billing] },
   topics: [{ name: 'orders' }],
