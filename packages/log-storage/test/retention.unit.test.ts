@@ -88,3 +88,19 @@ test('a timestamp in microseconds does not keep its segment open, and one that i
   retain()
   assert.equal(log.logStartOffset, 1)
 })
+
+test('a copy of an open segment closes when its original would, and a copy of an old one stays in one piece', async () => {
+  const machine = new SimulatedDirectory(1)
+  const directory = await machine.open({ segmentMs: 60_000 })
+  const log = await machine.run(directory.create('t', 0))
+  for (const offset of [0n, 1n, 2n]) {
+    const copied = batch(['old'])
+    copied.writeBigInt64BE(offset)
+    log.appendAsFollower(copied, { segmentBaseOffset: 0, segmentAgeMs: 90_000 })
+  }
+  log.appendAsLeader(batch(['new']), 1, 'client')
+  assert.deepEqual(
+    log.segments.map(({ baseOffset }) => baseOffset),
+    [0, 3],
+  )
+})

@@ -34,9 +34,9 @@ export class SegmentInfo {
   readonly baseOffset: number
   /**
    * The time at which the segment was created. For a segment that was loaded from disk, this is its file's
-   * modification time.
+   * modification time. For a copy, it is the time at which the cluster had got the first batches that were copied.
    */
-  readonly createdMs: number
+  createdMs: number
   /**
    * The time at which the cluster got the last batch. It is stored as the modification time of the `.log` file, so
    * everything else that writes to that file, or replaces it, must restore the time.
@@ -88,8 +88,14 @@ export class SegmentInfo {
   /** Call before a batch is appended. `ageMs` is positive if another replica has had the batch for that long. */
   noteArrival(nowMs: number, ageMs: number): void {
     this.isBackdated = ageMs > 0
-    if (!this.isBackdated) this.changedMs = nowMs
-    else this.changedMs = this.sizeBytes === 0 ? nowMs - ageMs : Math.max(this.changedMs, nowMs - ageMs)
+    if (!this.isBackdated) {
+      this.changedMs = nowMs
+    } else if (this.sizeBytes === 0) {
+      this.createdMs = nowMs - ageMs
+      this.changedMs = this.createdMs
+    } else {
+      this.changedMs = Math.max(this.changedMs, nowMs - ageMs)
+    }
   }
 
   /** The largest record timestamp or, if the records have no timestamps, the time of the last append. */
