@@ -132,6 +132,12 @@ export const storage: Breaches = {
   ],
   'log-storage/src/integrity/salvage.ts': [
     {
+      right: 'next === null && last.position === last.end',
+      wrong: 'false',
+      test: 'log-storage/test/damage.unit.test.ts',
+      title: 'is still damaged after a',
+    },
+    {
       right: 'tail.offset < this.provenEnd',
       wrong: 'false',
       test: 'log-storage/test/damage.unit.test.ts',

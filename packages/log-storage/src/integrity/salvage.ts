@@ -11,6 +11,7 @@
  *   file are missing, the offsets are reported as damaged, so that another replica can supply them.
  * - A flaw that is followed by valid batches counts as a torn write only after a power loss, and only beyond
  *   the recovery point. A process crash can tear only the end of the log.
+ * - Damage that one startup has found is found again by the next, until it is repaired.
  */
 import { join } from 'node:path'
 import type { LeaderEpochs } from '../leader-epochs.ts'
@@ -112,11 +113,21 @@ export class Salvage {
       parts.push({ ...tail, nextOffset: this.provenEnd })
     const last = parts.at(-1)
     if (last === undefined || !parts.some(isFlawed)) return files.close().then(() => null)
+    if (next === null && last.position === last.end) await this.#markLostEnd(files, last)
     await files.raw.file.use(file => file.truncate(last.end).then(() => file.sync()))
     await disk.setModified?.(files.path('log'), modifiedMs)
     files.raw.batches.endAt(last.end, last.nextOffset)
     Object.assign(files.info, { sizeBytes: last.end, nextOffset: last.nextOffset, isSettled: true })
     this.damaged.set(files.info, parts)
     return files
+  }
+
+  /**
+   * Gives the lost end of a log one invalid byte, and makes the next startup scan its segment. A new segment will follow
+   * this one, and the missing offsets would then look like a gap that compaction has left.
+   */
+  async #markLostEnd(files: SegmentFiles, lost: SegmentPart): Promise<void> {
+    lost.end++
+    await this.#location.disk.remove(files.path('index'))
   }
 }
