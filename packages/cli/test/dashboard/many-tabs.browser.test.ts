@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test'
 import { Admin, Cluster, Producer, TransactionalProducer } from '@vivarium/kafka-client'
 import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { openAcl, ZooKeeper } from '@vivarium/zookeeper-client'
-import type { BrowserContext, Page } from 'playwright-core'
+import type { BrowserContext, Page, Request } from 'playwright-core'
 import { readClusterFile } from '../../src/local-cluster/cluster-file.ts'
 import { barriers, keepPicture, launchBrowser, patient, shows, withoutBrowser as skip } from '../browser.ts'
 import { runCommand } from '../run-command.ts'
@@ -70,6 +70,10 @@ test('twenty tabs follow znodes and topics, and go on when the tab with the stre
 }, async () => {
   await using tabs = new AsyncDisposableStack()
   const [trees, tails]: [Page[], Page[]] = [[], []]
+  const isStream = (request: Request) => request.url().includes('/api/live')
+  const streams = new Set<Request>()
+  context.on('request', request => isStream(request) && streams.add(request))
+  context.on('requestfailed', request => streams.delete(request))
   for (let n = 0; n < 10; n++) {
     trees.push(tabs.use(await openTab('/zookeeper/tree?path=/app')))
     tails.push(tabs.use(await openTab('/topics/orders?from=live')))
@@ -81,10 +85,14 @@ test('twenty tabs follow znodes and topics, and go on when the tab with the stre
   await producer.send([{ topic: 'orders', value: 'for all tails' }])
   for (const tab of trees) await shows(tab.getByRole('region', { name: 'Content' }), 'edited')
   for (const tab of tails) await shows(tab, 'for all tails')
-  const reopened = context.waitForEvent('response', response => response.url().includes('/api/live'))
-  await tails.pop()!.close()
+  // The newest tab has the stream, unless it has stalled and another has taken over.
+  await cluster.until('only one tab has the stream', () => streams.size === 1)
+  const holder = [...streams][0]!.frame().page()
+  const reopened = context.waitForEvent('response', response => isStream(response.request()))
+  await holder.close()
   await reopened
-  for (const tab of [...trees, ...tails]) await shows(tab, 'Live', { exact: true })
+  for (const tab of [...trees, ...tails].filter(tab => tab !== holder))
+    await shows(tab, 'Live', { exact: true })
 })
 
 test('a save that is cancelled while it waits for a connection is never sent', { skip }, async () => {
