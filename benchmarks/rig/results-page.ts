@@ -17,9 +17,10 @@ const headlines: Readonly<Record<string, string>> = {
   'one server: reads, pipelined': 'ZooKeeper reads, one server',
   'three servers: writes through the leader, pipelined': 'ZooKeeper writes, three servers',
   'produce, 1 MB batches': 'Kafka writes, one broker, a burst that fits into memory',
-  'produce, 1 MB batches, until the disk has them': 'the same, until the disk has them',
+  'produce, 1 MB batches, until the disk has them': 'Kafka writes, one broker, until the disk has them',
   'production path': 'three brokers, TLS, zstd, 100 partitions, from producer to consumer',
-  'production path at 5,000 records/s: median': 'median latency of that path, at 5,000 records/s',
+  'production path at 5,000 records/s: median':
+    'median latency of three brokers, with TLS, at 5,000 records/s',
   'memory after the load (PSS), three brokers': 'memory of three brokers after load',
   'failover, kill -9 of a broker: longest write, Java': 'stall of writes after `kill -9` of a broker',
   'count by key and minute, exactly once': 'a stream application that counts, exactly once',

@@ -27,7 +27,7 @@ test('the summary shows only losses in bold, and ends with the worst losses to A
   ])
   assert.deepEqual(page.split('\n\n')[1]!.split('\n').slice(2), [
     '| Kafka writes, one broker, a burst that fits into memory | 100 MB/s | 111 MB/s | 0.90x (0.58–1.41) tie |',
-    '| the same, until the disk has them | 100 MB/s | 50.0 MB/s | 2.00x (2.00–2.00) |',
+    '| Kafka writes, one broker, until the disk has them | 100 MB/s | 50.0 MB/s | 2.00x (2.00–2.00) |',
     '| cold history: read | 100 MB/s | 200 MB/s | **0.50x (0.50–0.50) loss** |',
     '| cold history: read | 100 MB/s | Kafka 4: 400 MB/s | **0.25x (0.25–0.25) loss** |',
   ])
