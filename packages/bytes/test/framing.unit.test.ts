@@ -30,8 +30,8 @@ function pushInPieces(
   return maxHeld
 }
 
-test('frames are complete, however the stream is divided into chunks', () => {
-  fc.assert(
+test('frames are complete, however the stream is divided into chunks', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 })),
       fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }),
@@ -50,8 +50,8 @@ test('frames are complete, however the stream is divided into chunks', () => {
   )
 })
 
-test('only the head of an oversized frame is delivered, and the next frame is complete', () => {
-  fc.assert(
+test('only the head of an oversized frame is delivered, and the next frame is complete', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 })),
       fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }),

@@ -7,8 +7,8 @@ import { ByteReader, ByteWriter, copyBytes, crc32, crc32OfWords, MalformedBytesE
 
 const safeInteger = fc.maxSafeInteger()
 
-test('every written value is read back unchanged', () => {
-  fc.assert(
+test('every written value is read back unchanged', async () => {
+  await fc.assert(
     fc.property(
       safeInteger,
       fc.integer(),
@@ -107,8 +107,8 @@ test('64-bit numbers are written and read to the last bit', () => {
   for (const value of values) assert.equal(reader.int64(), value)
 })
 
-test('CRC-32 equals that of zlib, also when computed in parts', () => {
-  fc.assert(
+test('CRC-32 equals that of zlib, also when computed in parts', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat(300), (bytes, cut) => {
       assert.equal(crc32(bytes), zlib.crc32(bytes))
       assert.equal(crc32(bytes, 0, Math.min(cut, bytes.length)), zlib.crc32(bytes.subarray(0, cut)))
@@ -121,13 +121,13 @@ test('CRC-32 equals that of zlib, also when computed in parts', () => {
   )
 })
 
-test('text is read and written as UTF-8, also if it is invalid', () => {
+test('text is read and written as UTF-8, also if it is invalid', async () => {
   const text = fc.oneof(
     fc.constantFrom('/a', '/b', ''),
     fc.string({ maxLength: 70 }),
     fc.constantFrom('Ã', 'é', '\u{1f600}'),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.oneof(text, fc.uint8Array({ maxLength: 3 })), { maxLength: 20 }), texts => {
       for (const each of texts) {
         const bytes = Buffer.from(each as string)
@@ -150,9 +150,9 @@ test('the cache of common texts never returns a wrong one', () => {
   for (let round = 0; round < 3; round++) assert.equal(read(long), long)
 })
 
-test('bytes are copied between views at any position and length', () => {
+test('bytes are copied between views at any position and length', async () => {
   const some = fc.uint8Array({ minLength: 1, maxLength: 100 })
-  fc.assert(
+  await fc.assert(
     fc.property(some, fc.nat(20), fc.nat(20), (bytes, start, at) => {
       const from = new Uint8Array(start + bytes.length)
       from.set(bytes, start)

@@ -40,7 +40,7 @@ test('a key with an unknown schema is hidden, and a plain key is not', () => {
   assert.equal(String(mask.key(Buffer.from('c1'))), 'c1')
 })
 
-test('however a hidden field is wrapped, its value appears in no key, value or header', () => {
+test('however a hidden field is wrapped, its value appears in no key, value or header', async () => {
   const anyCase = (name: string) => fc.mixedCase(fc.constant(name))
   const name = fc.oneof(fc.string(), fc.constantFrom('__proto__', 'constructor', 'a.b'))
   const wrapper = fc.oneof(
@@ -58,7 +58,7 @@ test('however a hidden field is wrapped, its value appears in no key, value or h
       .tuple(anyCase('card'), wrapping, anyCase('number'))
       .map(([card, wrap, number]) => ({ [card]: wrap({ [number]: secret }) })),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(field, wrapping, (content, wrap) => {
       const bytes = Buffer.from(JSON.stringify(wrap(content)))
       for (const shown of [mask.key(bytes), mask.value(bytes), mask.header('context', bytes)])

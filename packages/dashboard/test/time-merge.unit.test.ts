@@ -5,7 +5,7 @@ import { TimeMerge } from '../src/server/records/time-merge.ts'
 
 test('a merge equals a sort of all matches, also when the queues overflow', () =>
   fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(fc.tuple(fc.nat(3), fc.boolean()), { maxLength: 200, size: 'max' }),
       fc.boolean(),
       fc.integer({ min: 1, max: 5 }),

@@ -199,7 +199,7 @@ test('no response of any route contains a masked value, or depends on one', asyn
     secret => ({ 'card.number': secret }),
     secret => ({ card: { 'shop.Card': { number: secret } } }),
   )
-  const shapes = fc.sample(fc.tuple(fields, fc.array(wrappers, { maxLength: 2 })), { numRuns: 20 })
+  const shapes = await fc.sample(fc.tuple(fields, fc.array(wrappers, { maxLength: 2 })), { numRuns: 20 })
   // The two partitions of each topic differ in nothing but the hidden values.
   const timestampMs = Date.now()
   await new Admin(client).createTopics(['cust-twins', 'twins-dlq'].map(name => ({ name, partitions: 2 })))
@@ -261,7 +261,7 @@ test('no response of any route contains a masked value, or depends on one', asyn
     for (const route of routes) await ask(pathOf(route))
     const reading = fc.constantFrom(...[...routes].filter(route => /\/(messages|export)/.test(route)))
     await fc.assert(
-      fc.asyncProperty(reading, queries, async (route, query) => {
+      fc.property(reading, queries, async (route, query) => {
         const [first, second] = await Promise.all(
           [0, 1].map(async partition => {
             const text = await ask(

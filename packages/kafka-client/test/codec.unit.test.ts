@@ -8,7 +8,7 @@ import { BatchWriter } from '../src/producer/batch-writer.ts'
 
 const stamp = { producerId: 7, producerEpoch: 1, baseSequence: 0, isTransactional: false }
 
-test('records survive encoding and decoding, with every compression', () => {
+test('records survive encoding and decoding, with every compression', async () => {
   const bytes = fc.option(fc.uint8Array({ maxLength: 300 }).map(array => Buffer.from(array)))
   const record = fc.record(
     {
@@ -19,7 +19,7 @@ test('records survive encoding and decoding, with every compression', () => {
     },
     { noNullPrototype: true },
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(record, { minLength: 1, maxLength: 200 }), fc.nat(4), (records, compression) => {
       const writer = new BatchWriter()
       for (const { key, value, timestampMs, headers } of records)

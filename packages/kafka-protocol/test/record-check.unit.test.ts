@@ -47,7 +47,7 @@ test('malformed varints in a record are rejected, and never cause an infinite lo
     assert.throws(() => checkRecords(sound.subarray(0, length), 2), { name: 'MalformedBytesError' })
 })
 
-test('the fast path for small records gives the same result as the general check', () => {
+test('the fast path for small records gives the same result as the general check', async () => {
   const content = fc.option(fc.constantFrom(0, 1, 3, 63, 64, 200, 8_192).map(size => Buffer.alloc(size)))
   const record = fc.record({
     key: content,
@@ -82,7 +82,7 @@ test('the fast path for small records gives the same result as the general check
       bytes[at] = original
     }
   })
-  fc.assert(property, { numRuns: 60 })
+  await fc.assert(property, { numRuns: 60 })
 })
 
 test('offsets of three bytes are checked too', () => {

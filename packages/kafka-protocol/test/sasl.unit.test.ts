@@ -110,7 +110,7 @@ test('a password with an umlaut is accepted, even if Java has read it from a UTF
   assert.deepEqual(['schön', 'schÃ¶n', 'schon', 'sch'].map(isRefused), [false, false, true, true])
 })
 
-test('malformed SASL messages are rejected, whatever they contain', () => {
+test('malformed SASL messages are rejected, whatever they contain', async () => {
   const property = fc.property(fc.uint8Array({ maxLength: 200 }), fc.string(), (bytes, text) => {
     for (const message of [Buffer.from(bytes), Buffer.from(`n,,n=a,r=${text}`), Buffer.from(text)]) {
       assert.ok('refused' in plainServer(() => null).take(message))
@@ -118,7 +118,7 @@ test('malformed SASL messages are rejected, whatever they contain', () => {
       if (!('refused' in server.take(message))) assert.ok('refused' in server.take(message))
     }
   })
-  fc.assert(property, { numRuns: 2_000 })
+  await fc.assert(property, { numRuns: 2_000 })
 })
 
 test('an OAuth token is refreshed before it expires, as sasl.login.refresh.* say', () => {

@@ -58,9 +58,9 @@ test('standby replicas go to other racks, as long as there are any', () => {
   assert.equal(assigned.get('a')!.standby.length + assigned.get('b')!.standby.length, 2)
 })
 
-test('after instances join and leave, tasks end up evenly spread, and no task waits while an instance is ready for it', () => {
+test('after instances join and leave, tasks end up evenly spread, and no task waits while an instance is ready for it', async () => {
   const names = fc.uniqueArray(fc.constantFrom('a', 'b', 'c', 'd'), { minLength: 1 })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(names, { minLength: 1, maxLength: 4 }), fc.nat(1), (groups, standbys) => {
       let known: Worker[] = []
       for (const group of groups) {

@@ -32,9 +32,9 @@ function restored(rows: number, valueBytes: number, maxFilterBytes: number) {
   return { store, entries, limits, commit, workFor }
 }
 
-test('a store finds every entry, while its filter is being filled, is complete, or is full', () => {
+test('a store finds every entry, while its filter is being filled, is complete, or is full', async () => {
   const step = fc.record({ written: fc.array(fc.nat(99)), deleted: fc.array(fc.nat(99)), misses: fc.nat(60) })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(30), fc.constantFrom(16, 40, 1_000), fc.array(step), (rows, maxBytes, steps) => {
       // The values are large, so that filling the filter takes several steps.
       const { store, entries, commit, workFor } = restored(rows, 3_000, maxBytes)

@@ -36,8 +36,8 @@ function run(name: string, inputs: readonly Input[], withRestarts: boolean): str
 }
 
 for (const name of caseNames) {
-  test(`${name} writes the same output when its tasks are restarted from their changelogs`, () => {
-    fc.assert(
+  test(`${name} writes the same output when its tasks are restarted from their changelogs`, async () => {
+    await fc.assert(
       fc.property(fc.array(input, { maxLength: 40 }), inputs => {
         assert.deepEqual(run(name, inputs, true), run(name, inputs, false))
       }),

@@ -31,7 +31,7 @@ test('state in memory and on disk behave alike, and the disk keeps it', async ()
   const folder = mkdtempSync(join(tmpdir(), 'engine-'))
   let round = 0
   await fc.assert(
-    fc.asyncProperty(fc.array(commit, { maxLength: 6 }), fc.tuple(id, id), async (commits, [from, to]) => {
+    fc.property(fc.array(commit, { maxLength: 6 }), fc.tuple(id, id), async (commits, [from, to]) => {
       const dbFolder = join(folder, `${round++}`)
       const memory = new MemoryEngine()
       let disk: Engine = new RocksDbEngine(dbFolder)
@@ -106,12 +106,12 @@ test('a crash may lose the end of a long restore, but never leaves a checkpoint 
   await engine.close()
 })
 
-test('sorted ids agree with a set, whenever they are read', () => {
+test('sorted ids agree with a set, whenever they are read', async () => {
   const change = fc.record({
     ids: fc.array(fc.nat(80), { maxLength: 60, size: 'max' }),
     isRead: fc.boolean(),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change), changes => {
       const [sorted, set] = [new SortedIds(), new Set<string>()]
       for (const { ids, isRead } of changes) {

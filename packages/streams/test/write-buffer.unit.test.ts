@@ -30,8 +30,8 @@ const step = fc.record({
   bounds: fc.tuple(id, id),
 })
 
-test('a task reads all its commits, and the disk has exactly those up to its checkpoint', () => {
-  fc.assert(
+test('a task reads all its commits, and the disk has exactly those up to its checkpoint', async () => {
+  await fc.assert(
     fc.property(fc.array(step), fc.constantFrom(0, 500, 1_000, 1e6), (steps, maxBytes) => {
       const direct = new MemoryEngine()
       const { disk, buffered } = bufferedBy(new WriteBuffer(maxBytes, stoppedClock))

@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { fc } from '../../test-support/src/fast-check.ts'
 import { FrameHeads } from '../src/frame-heads.ts'
 
-test('the beginning of each frame is found, even if chunks end anywhere', () => {
-  fc.assert(
+test('the beginning of each frame is found, even if chunks end anywhere', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 40 })), fc.array(fc.nat({ max: 30 })), (frames, cuts) => {
       const stream = Buffer.concat(
         frames.flatMap(frame => {

@@ -74,7 +74,7 @@ test('dialling, the handshake and closing have timeouts', () => {
   assert.equal(closing.state, 'closed')
 })
 
-test('for any order of events, final phases stay final, and a timeout is set wherever the client could hang', () => {
+test('for any order of events, final phases stay final, and a timeout is set wherever the client could hang', async () => {
   const anyEvent = fc.record({
     kind: fc.constantFrom<Event['kind']>(
       'wake',
@@ -89,7 +89,7 @@ test('for any order of events, final phases stay final, and a timeout is set whe
     nowMs: fc.constant(0),
     timeoutMs: fc.constant(10_000),
   })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyEvent, { maxLength: 30 }), events => {
       const lifecycle = new Lifecycle(hosts, 10_000)
       let final: string | null = null

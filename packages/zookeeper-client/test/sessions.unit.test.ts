@@ -152,22 +152,18 @@ test('for any bytes from a server, all requests complete and the client stays us
     fc.tuple(header, noise).map(parts => Buffer.concat(parts)),
   )
   await fc.assert(
-    fc.asyncProperty(
-      fc.boolean(),
-      fc.array(frame, { minLength: 1, maxLength: 6 }),
-      async (isEarly, frames) => {
-        const { zk, clock, network, join } = scripted()
-        if (isEarly) await clock.elapse(2_000)
-        else await join()
-        const asked = [zk.getData('/a'), zk.getChildren('/a'), zk.exists('/a'), zk.multi([])].map(outcome)
-        await settled()
-        for (const bytes of frames) network.last.send(bytes)
-        const closed = zk.close()
-        await Promise.all([...asked, closed, clock.elapse(50_000)])
-        assert.ok(['closed', 'expired', 'auth-failed'].includes(zk.state))
-        assert.equal(clock.timerCount, 0)
-      },
-    ),
+    fc.property(fc.boolean(), fc.array(frame, { minLength: 1, maxLength: 6 }), async (isEarly, frames) => {
+      const { zk, clock, network, join } = scripted()
+      if (isEarly) await clock.elapse(2_000)
+      else await join()
+      const asked = [zk.getData('/a'), zk.getChildren('/a'), zk.exists('/a'), zk.multi([])].map(outcome)
+      await settled()
+      for (const bytes of frames) network.last.send(bytes)
+      const closed = zk.close()
+      await Promise.all([...asked, closed, clock.elapse(50_000)])
+      assert.ok(['closed', 'expired', 'auth-failed'].includes(zk.state))
+      assert.equal(clock.timerCount, 0)
+    }),
     { numRuns: 150 },
   )
 })

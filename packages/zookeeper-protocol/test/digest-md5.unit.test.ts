@@ -78,7 +78,7 @@ test('a client notices a server that does not know the password', () => {
   assert.throws(() => new DigestClient(digestServices.client, anna, 'c').take(null), DigestError)
 })
 
-test('every message is answered or rejected, even if it is invalid', () => {
+test('every message is answered or rejected, even if it is invalid', async () => {
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 6_000 }),
     fc.string({ maxLength: 200 }).map(text => Buffer.from(`username="anna",${text}`)),
@@ -88,5 +88,5 @@ test('every message is answered or rejected, even if it is invalid', () => {
     asked.take(Buffer.alloc(0))
     assert.ok('refused' in asked.take(Buffer.from(input)))
   })
-  fc.assert(property, { numRuns: 2_000 })
+  await fc.assert(property, { numRuns: 2_000 })
 })

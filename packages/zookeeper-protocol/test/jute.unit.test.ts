@@ -38,11 +38,11 @@ function anyValue({ shape }: protocol.Type<unknown>): fc.Arbitrary<unknown> {
   }
 }
 
-test('every record survives writing and reading, with and without generated code', () => {
+test('every record survives writing and reading, with and without generated code', async () => {
   assert.ok(records.length > 60)
   for (const record of records) {
     const plain = protocol.interpreted(record)
-    fc.assert(
+    await fc.assert(
       fc.property(anyValue(record), value => {
         const bytes = protocol.encode(record, value)
         assert.deepEqual(protocol.encode(plain, value), bytes, record.name)
@@ -55,7 +55,7 @@ test('every record survives writing and reading, with and without generated code
   }
 })
 
-test('arbitrary bytes cause the same value or error with and without generated code', () => {
+test('arbitrary bytes cause the same value or error with and without generated code', async () => {
   const outcome = (record: AnyRecord, bytes: Buffer) => {
     const reader = new ByteReader(bytes)
     try {
@@ -77,7 +77,7 @@ test('arbitrary bytes cause the same value or error with and without generated c
     .map(parts => Buffer.concat(parts))
   for (const record of records) {
     const plain = protocol.interpreted(record)
-    fc.assert(
+    await fc.assert(
       fc.property(bytes, input =>
         assert.deepEqual(outcome(record, input), outcome(plain, input), record.name),
       ),

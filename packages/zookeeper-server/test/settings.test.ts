@@ -283,7 +283,7 @@ test('any file is either accepted or refused with key, problem and fix', async (
   )
   const lines = fc.array(fc.tuple(names, value), { maxLength: 8 })
   await fc.assert(
-    fc.asyncProperty(lines, fc.constantFrom('1', '2', 'x', ''), async (given, myid) => {
+    fc.property(lines, fc.constantFrom('1', '2', 'x', ''), async (given, myid) => {
       await writeFile(join(data, 'myid'), myid)
       const base = [`dataDir=${data}`, 'initLimit=5', 'syncLimit=2']
       await writeFile(file, [...base, ...given.map(([key, text]) => `${key}=${text}`)].join('\n'))

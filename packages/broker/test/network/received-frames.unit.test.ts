@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { fc } from '../../../test-support/src/fast-check.ts'
+import { endless, fc } from '../../../test-support/src/fast-check.ts'
 import { FrameReceiver } from '../../src/cluster/frame-receiver.ts'
 import { type Block, BlockPool } from '../../src/requests/block-pool.ts'
 
@@ -26,12 +26,12 @@ const frameSizes = fc.array(
   { maxLength: 60 },
 )
 
-test('frames arrive complete and in order, and their bytes do not change before they are released', () => {
-  fc.assert(
+test('frames arrive complete and in order, and their bytes do not change before they are released', async () => {
+  await fc.assert(
     fc.property(
       frameSizes,
-      fc.infiniteStream(fc.oneof(fc.integer({ min: 1, max: 50 }), fc.integer({ min: 1, max: 200_000 }))),
-      fc.infiniteStream(fc.integer({ min: 0, max: 9 })),
+      endless(fc.oneof(fc.integer({ min: 1, max: 50 }), fc.integer({ min: 1, max: 200_000 }))),
+      endless(fc.integer({ min: 0, max: 9 })),
       fc.integer({ min: 1, max: 2_000_000 }),
       (sizes, reads, keeps, limitBytes) => {
         const memory = new BlockPool(limitBytes)

@@ -71,7 +71,7 @@ test('a Deny for all topics rejects requests that need access to any topic, even
 })
 
 // CVE-2024-27309: removing one ACL made the others of its resource ineffective.
-test('after any changes, the remaining ACLs decide', () => {
+test('after any changes, the remaining ACLs decide', async () => {
   const pattern = fc.record<ResourcePattern>({
     type: fc.constant('Topic'),
     name: fc.constantFrom('a', 'ab', '*', '__proto__'),
@@ -82,7 +82,7 @@ test('after any changes, the remaining ACLs decide', () => {
     { maxLength: 2 },
   )
   const question = { principal: 'User:u', host: 'h', operation: 'Read', type: 'Topic' } as const
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(pattern, entries), { maxLength: 12 }), changes => {
       const changed = new AclSet()
       for (const [one, acls] of changes) changed.set(one, acls)
@@ -116,12 +116,12 @@ test('ACLs are stored in Kafka’s format, and unknown ones are not dropped', ()
   assert.throws(() => readAcls('/a', Buffer.from(json.replace('1', '2'))), /version 1/)
 })
 
-test('after any changes, the lookup of prefixes decides as a scan of all patterns does', () => {
+test('after any changes, the lookup of prefixes decides as a scan of all patterns does', async () => {
   const name = fc.string({ unit: fc.constantFrom('a', 'b', ':', '*', '😀'), maxLength: 3 })
   const type = fc.constantFrom('Topic' as const, 'Group' as const)
   const permissions = fc.subarray(['Allow', 'Deny'])
   const changes = fc.array(fc.tuple(type, name, permissions), { maxLength: 30 })
-  fc.assert(
+  await fc.assert(
     fc.property(changes, type, name, (changes, type, name) => {
       const set = new AclSet()
       for (const [type, name, permissions] of changes)

@@ -66,7 +66,7 @@ test('the same words are valid as in Kafka', () => {
   }
 })
 
-test('any file is either accepted or refused with an error that names key, problem and fix', () => {
+test('any file is either accepted or refused with an error that names key, problem and fix', async () => {
   const names = fc.constantFrom(...Object.keys(brokerKeys))
   const text = fc.oneof(
     fc.string({ maxLength: 12 }),
@@ -83,7 +83,7 @@ test('any file is either accepted or refused with an error that names key, probl
     ),
   )
   const lines = fc.dictionary(names, text, { maxKeys: 6 })
-  fc.assert(
+  await fc.assert(
     fc.property(lines, given => {
       const entries = Object.entries({ 'zookeeper.connect': 'localhost:2181', ...given })
       const properties = new Map(

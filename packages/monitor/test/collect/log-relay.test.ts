@@ -26,10 +26,10 @@ const line = (text: string | number, thread = 'main') =>
   `2026-11-24 12:00:00,123 [myid:2] - INFO  [${thread}:QuorumPeer@1] - ${text}\n`
 const range = (from: number, count: number) => Array.from({ length: count }, (_, n) => `größe ${from + n}`)
 
-test('a record is serialised exactly as JSON.stringify does it', () => {
+test('a record is serialised exactly as JSON.stringify does it', async () => {
   const pieces = fc.constantFrom('0x1f', '/a/b', 'group g', 'word', '12', ...' "\\\té😀\u0001')
   const text = fc.array(pieces, { maxLength: 6 }).map(parts => parts.join(''))
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (message, thread) => {
       const log = `${line(message, thread)}10:15:30 WARN ${message}\n${line(message)}more\n`
       for (const { record } of entriesIn(log)) assert.equal(jsonOf(record), JSON.stringify(record))

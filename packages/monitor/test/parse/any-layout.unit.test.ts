@@ -22,7 +22,7 @@ const rulesOf = (record: LogRecord) =>
 
 /** The entry of each rule, as Apache's server has logged it. */
 const samples = Object.entries(recordedLines).map(([rule, text]) => ({ rule, record: recordIn(text) }))
-const generated = fc.sample(patterns, Number(process.env.PATTERNS ?? 400))
+const generated = await fc.sample(patterns, { numRuns: Number(process.env.PATTERNS ?? 400) })
 
 /** The samples, each printed with the pattern and parsed again. */
 function reparsed({ pattern, print }: Printer, isConfigured: boolean) {
@@ -353,17 +353,17 @@ test('an unusable logPattern is rejected with an explanation', () => {
     assert.throws(() => parseLogLine('', pattern), reason)
 })
 
-test('parsers never throw on any line, and patterns with many free-text fields do not cause runaway backtracking', () => {
+test('parsers never throw on any line, and patterns with many free-text fields do not cause runaway backtracking', async () => {
   const pieces = [time, 'WARN', logger, '{"', 'msg=', 'thread="', 'zk1', '1772446530', ...' []()<>:-|\t.@%']
   const lines = fc.array(fc.constantFrom(...pieces), { maxLength: 30 }).map(parts => parts.join(''))
-  fc.assert(
+  await fc.assert(
     fc.property(lines, line => void parseLogLine(line, '%d [%t] %p %c - %m (%l)%n')),
     { numRuns: 1_000 },
   )
   assert.equal(parseLogLine('a '.repeat(30_000), `${'%X{a} '.repeat(12)}%p %m`), null)
 })
 
-test('the optimised template extraction gives the same hash and parameters as a plain regular expression search', () => {
+test('the optimised template extraction gives the same hash and parameters as a plain regular expression search', async () => {
   const words = [
     'group ',
     'member ',
@@ -379,7 +379,7 @@ test('the optimised template extraction gives the same hash and parameters as a 
   ]
   const everywhere = new RegExp(variablePart.source, 'g')
   const texts = fc.array(fc.constantFrom(...words), { maxLength: 25 }).map(parts => parts.join(''))
-  fc.assert(
+  await fc.assert(
     fc.property(texts, text =>
       assert.deepEqual(templateOf(text), {
         template: hash('sha1', templateTextOf(text)).slice(0, 12),

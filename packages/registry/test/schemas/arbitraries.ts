@@ -1,5 +1,5 @@
 // Random schemas, drawn from few names and numbers so that two of them are often related.
-import { fc } from '../../../test-support/src/fast-check.ts'
+import { endless, fc } from '../../../test-support/src/fast-check.ts'
 
 const few = { maxLength: 3 }
 const names = fc.constantFrom('a', 'b', 'ab')
@@ -76,20 +76,18 @@ export const jsonSchema = fc.letrec<{ schema: unknown; leaf: object; branch: obj
 
 /** Two values of which the second is the first with some parts taken from elsewhere, or left out. */
 export function related<T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<[T, T]> {
-  return fc
-    .tuple(arbitrary, arbitrary, fc.infiniteStream(fc.nat(9).chain(fc.constant)))
-    .map(([first, other, dice]) => {
-      const mixed = (a: unknown, b: unknown): unknown => {
-        if (typeof a !== 'object' || a === null) return typeof a === typeof b && dice.next().value < 5 ? b : a
-        const partner = (key: string) =>
-          typeof b === 'object' ? (b as Record<string, unknown> | null)?.[key] : undefined
-        const entries = Object.entries(a).map(([key, part]) => [key, mixed(part, partner(key))] as const)
-        const kept = entries.filter((_, at) => (Array.isArray(a) && at === 0) || dice.next().value < 9)
-        return Array.isArray(a) ? kept.map(([, part]) => part) : Object.fromEntries(kept)
-      }
-      const second = mixed(first, other) as T
-      return dice.next().value % 2 === 0 ? [first, second] : [second, first]
-    })
+  return fc.tuple(arbitrary, arbitrary, endless(fc.nat(9).chain(fc.constant))).map(([first, other, dice]) => {
+    const mixed = (a: unknown, b: unknown): unknown => {
+      if (typeof a !== 'object' || a === null) return typeof a === typeof b && dice.next().value < 5 ? b : a
+      const partner = (key: string) =>
+        typeof b === 'object' ? (b as Record<string, unknown> | null)?.[key] : undefined
+      const entries = Object.entries(a).map(([key, part]) => [key, mixed(part, partner(key))] as const)
+      const kept = entries.filter((_, at) => (Array.isArray(a) && at === 0) || dice.next().value < 9)
+      return Array.isArray(a) ? kept.map(([, part]) => part) : Object.fromEntries(kept)
+    }
+    const second = mixed(first, other) as T
+    return dice.next().value % 2 === 0 ? [first, second] : [second, first]
+  })
 }
 
 const avroType = fc.letrec<{ type: unknown; plain: unknown }>(tie => ({

@@ -40,7 +40,7 @@ const formats = [
 ] as const
 
 for (const [type, texts, contentOf] of formats)
-  test(`${type}: storing and normalizing lose nothing, normalizing twice equals once, and a schema reads its own data`, () => {
+  test(`${type}: storing and normalizing lose nothing, normalizing twice equals once, and a schema reads its own data`, async () => {
     const holds = (text: string) => {
       const { meaning, text: stored } = parseSchema(type, text)
       const sentBack = parseSchema(type, parseSchema(type, text).formatted('serialized')).text
@@ -50,11 +50,11 @@ for (const [type, texts, contentOf] of formats)
         assert.ok(isCompatible(type, text, form))
       }
     }
-    fc.assert(fc.property(texts, holds), runs(40))
+    await fc.assert(fc.property(texts, holds), runs(40))
   })
 
-test('JSON: a compatible schema accepts the values of the old one', () => {
-  const values = fc.sample(jsonValue, { seed, numRuns: 300 })
+test('JSON: a compatible schema accepts the values of the old one', async () => {
+  const values = await fc.sample(jsonValue, { seed, numRuns: 300 })
   const validatorOf = (text: string) =>
     new Ajv2020({ strict: false, meta: false, validateSchema: false }).compile(JSON.parse(text))
   let checked = 0
@@ -69,15 +69,15 @@ test('JSON: a compatible schema accepts the values of the old one', () => {
       `${writer}\n${reader}`,
     )
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(related(jsonSchema), related(jsonSchema), fc.tuple(jsonSchema, jsonSchema)), holds),
     runs(600),
   )
   assert.ok(checked > 50)
 })
 
-test('JSON: the validator agrees with Ajv', () => {
-  const values = fc.sample(jsonValue, { seed, numRuns: 100 })
+test('JSON: the validator agrees with Ajv', async () => {
+  const values = await fc.sample(jsonValue, { seed, numRuns: 100 })
   const holds = (text: string) => {
     const isValid = new Ajv2020({ strict: false, meta: false, validateSchema: false }).compile(
       JSON.parse(text),
@@ -90,10 +90,10 @@ test('JSON: the validator agrees with Ajv', () => {
       assert.equal(schema.whyInvalid(json) === null, isValid(value), `${text}\n${json}`)
     }
   }
-  fc.assert(fc.property(jsonSchema.map(inDraft2020), holds), runs(600))
+  await fc.assert(fc.property(jsonSchema.map(inDraft2020), holds), runs(600))
 })
 
-test('AVRO: a compatible schema reads the values of the old one', () => {
+test('AVRO: a compatible schema reads the values of the old one', async () => {
   let checked = 0
   const holds = (...pair: unknown[]) => {
     const [before, after] = pair.map(one => JSON.stringify(one)) as [string, string]
@@ -104,11 +104,11 @@ test('AVRO: a compatible schema reads the values of the old one', () => {
       reader.isValid(reader.fromBuffer(writer.toBuffer(writer.random()), reader.createResolver(writer))),
     )
   }
-  fc.assert(fc.property(avroSchema, avroSchema, holds), runs(600))
+  await fc.assert(fc.property(avroSchema, avroSchema, holds), runs(600))
   assert.ok(checked > 50)
 })
 
-test('PROTOBUF: a compatible schema finds the fields that it shares with the old one', () => {
+test('PROTOBUF: a compatible schema finds the fields that it shares with the old one', async () => {
   const typeOf = (text: string) =>
     createFileRegistry(fromBinary(FileDescriptorSetSchema, descriptorSetOf(text, new Map()))).getMessage(
       'p.M',
@@ -130,7 +130,7 @@ test('PROTOBUF: a compatible schema finds the fields that it shares with the old
       )
     }
   }
-  fc.assert(fc.property(protoFile, protoFile, holds), runs(150))
+  await fc.assert(fc.property(protoFile, protoFile, holds), runs(150))
   assert.ok(checked > 20)
 })
 

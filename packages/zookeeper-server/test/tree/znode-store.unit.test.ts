@@ -18,10 +18,10 @@ function storeWithRoot(hashSeed = 7): { store: ZnodeStore; root: Znode } {
 
 const pathsOf = (store: ZnodeStore): string[] => Array.from(store, node => node.path)
 
-test('blocks of an arena never overlap, and freed memory can be reused for any size', () => {
+test('blocks of an arena never overlap, and freed memory can be reused for any size', async () => {
   const length = fc.oneof(fc.integer({ min: 0, max: 700 }), fc.integer({ min: 0, max: 40_000 }))
   const command = fc.oneof(fc.record({ allocate: length }), fc.record({ free: fc.nat() }))
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 400 }), commands => {
       const arena = new Arena()
       const live: { address: number; length: number; fill: number }[] = []
@@ -63,7 +63,7 @@ test('freeing a block twice, or one that was never allocated, stops the process 
   assert.throws(() => arena.free(other + 1), /is in use/)
 })
 
-test('a table finds the rows of every hash, even if many share one, while rows are added and removed', () => {
+test('a table finds the rows of every hash, even if many share one, while rows are added and removed', async () => {
   // Uses few hashes that differ in few bits, so that buckets have many rows and splits do not separate them.
   const hash = fc.oneof(
     fc.integer({ min: 0, max: 3 }),
@@ -74,7 +74,7 @@ test('a table finds the rows of every hash, even if many share one, while rows a
     fc.record({ add: hash, times: fc.integer({ min: 1, max: 12 }) }),
     fc.record({ remove: fc.nat() }),
   )
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 300 }), commands => {
       const rows = new Rows(new Arena())
       const table = new BucketTable(rows)
@@ -128,12 +128,12 @@ test('znodes that fill several chunks of memory keep their data', () => {
   }
 })
 
-test('a store behaves like a map in any sequence of operations', () => {
+test('a store behaves like a map in any sequence of operations', async () => {
   const name = fc.constantFrom('a', 'b', 'ä', '日本', 'a-rather-long-name-of-a-znode', '😀')
   const path = fc.array(name, { minLength: 1, maxLength: 3 }).map(parts => `/${parts.join('/')}`)
   const data = fc.oneof(fc.constant(null), fc.uint8Array({ maxLength: 300 }))
   const command = fc.record({ path, data, remove: fc.boolean() })
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(command, { maxLength: 200 }), fc.nat(), (commands, seed) => {
       const { store } = storeWithRoot(seed)
       const expected = new Map<string, Uint8Array | null>([['/', null]])

@@ -110,8 +110,8 @@ function judged(hashSeed: number) {
   }
 }
 
-test('a request is checked as if all pending transactions were already applied', () => {
-  fc.assert(
+test('a request is checked as if all pending transactions were already applied', async () => {
+  await fc.assert(
     fc.property(steps, all => {
       const busy = judged(7)
       const idle = judged(8)
@@ -131,8 +131,8 @@ test('a request is checked as if all pending transactions were already applied',
   )
 })
 
-test('a replica that applies the logged transactions gets the predicted digests', () => {
-  fc.assert(
+test('a replica that applies the logged transactions gets the predicted digests', async () => {
+  await fc.assert(
     fc.property(steps, all => {
       const leader = judged(7)
       const replica = new DataTree({ extendedTypes: false, digests: true, hashSeed: 9 })

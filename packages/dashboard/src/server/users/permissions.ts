@@ -161,7 +161,8 @@ export function may(
 function filterReply(c: Context): void {
   const json = c.json as (reply: unknown, ...rest: unknown[]) => Response
   const filtering: typeof json = (reply, ...rest) => json(visibleTo(visitOf(c).user, reply), ...rest)
-  c.json = filtering as Context['json']
+  // Hono's own `json` is a getter, so it cannot be assigned.
+  Object.defineProperty(c, 'json', { value: filtering, configurable: true })
 }
 
 function shortened(text: string): string {
