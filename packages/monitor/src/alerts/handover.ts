@@ -43,14 +43,17 @@ export function inOwnTime(handover: Handover, nowMs: number): Pick<Handover, 'op
 
 /**
  * Merges the active monitor's list of down servers and brokers into the standby's list, `away`. The standby
- * adopts the active monitor's view of whether a downtime is a planned restart. If both monitors list a
+ * adopts the active monitor's view of whether a downtime is a planned restart, unless it has read the shutdown
+ * in the log itself: the active monitor may stop before it reads those lines. If both monitors list a
  * process, the earlier start of the downtime is kept, so that a takeover does not delay the alert.
  */
-export function backdateAbsences({ away }: Presence, handover: Handover, nowMs: number): void {
+export function backdateAbsences({ away, stops }: Presence, handover: Handover, nowMs: number): void {
   for (const [name, absence] of Object.entries(handover.away)) {
     const sinceMs = absence.sinceMs + nowMs - handover.nowMs
     const own = away[name] ?? (absence.isRestart ? { ...absence, sinceMs } : null)
-    if (own !== null) away[name] = { ...absence, sinceMs: Math.min(own.sinceMs, sinceMs) }
+    if (own === null) continue
+    const isRestart = absence.isRestart || (own.isRestart && name in stops)
+    away[name] = { ...absence, isRestart, sinceMs: Math.min(own.sinceMs, sinceMs) }
   }
 }
 

@@ -96,3 +96,18 @@ test('without logs, a broker crash with fast failover triggers a notification, b
     assert.deepEqual(told, end === 'kill' ? ['firing BrokerDown broker-2'] : [])
   }
 })
+
+test('a graceful restart pages nobody, even if the active monitor stops before it has read the shutdown', async () => {
+  const { site, told, active, pass } = await start(9)
+  const server = site.servers[0]!
+  // Only the standby reads the server's last lines.
+  site.world.partition([active.host], [server.host], false)
+  server.stop()
+  await pass(3)
+  active.stop()
+  await pass(20)
+  site.world.network.heal()
+  for (const process of [server, active]) process.boot()
+  await pass(60)
+  assert.deepEqual(told, [])
+})
