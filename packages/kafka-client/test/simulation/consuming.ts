@@ -140,9 +140,7 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
   // that it has finished.
   let polledAtMs = Number.POSITIVE_INFINITY
   const mishap = (name: string) => site.mishap(name, Math.min(polledAtMs, site.world.nowMs))
-  let orderBy: 'partition' | 'key' = 'partition'
   const handle = async ({ value }: ReceivedRecord) => {
-    const beganMs = site.world.nowMs
     if (chance.happens(0.05)) await process.pause(chance.between(1, 300))
     if (
       handled.hasSlowHandlers &&
@@ -162,13 +160,11 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
       await process.hang()
     }
     const atMs = site.world.nowMs
-    // If an earlier record of another key fails in the meantime, no commit can include this one.
-    const exposedMs = orderBy === 'key' ? beganMs : atMs
-    handled.add(String(value), { by: process.name, atMs, receivedMs: Math.min(polledAtMs, exposedMs) })
+    handled.add(String(value), { by: process.name, atMs, receivedMs: Math.min(polledAtMs, atMs) })
   }
   if (chance.happens(0.5)) {
     void process.stopping.then(() => consumer.close())
-    orderBy = chance.pick(['partition', 'key'] as const)
+    const orderBy = chance.pick(['partition', 'key'] as const)
     return await consumer.eachRecord(handle, { orderBy, retries: chance.pick([0, 20]), retryBackoffMs: 50 })
   }
   while (!process.isStopping) {
