@@ -10,7 +10,7 @@
  * closes that connection, which wakes the client. A producer that was only slow reconnects, and keeps its
  * transaction.
  */
-import { addOffsetsToTxn, type DecodedRequest } from '@vivarium/kafka-protocol'
+import { addOffsetsToTxn, type DecodedRequest, endTxn } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
 
 /** The client queries the coordinator at most once a second, so an earlier wake-up could be in vain. */
@@ -18,9 +18,14 @@ const minSilenceMs = 3_000
 /** By default, librdkafka keeps an unused cache entry for this time (`metadata.max.age.ms`). */
 const cachedMs = 900_000
 
-/** librdkafka sends only version 0, which Java's client has not sent since Kafka 2.0. */
-export function mayPrecedeHang({ api, apiVersion }: DecodedRequest): boolean {
-  return api.key === addOffsetsToTxn.key && apiVersion === 0
+/**
+ * Whether the client of a connection can hang after this request. A hung client still sends other requests in the
+ * background, such as AddPartitionsToTxn, so those leave the answer as it was `before`.
+ */
+export function mayHangAfter({ api, apiVersion }: DecodedRequest, before: boolean): boolean {
+  // librdkafka sends only version 0, which Java's client has not sent since Kafka 2.0.
+  if (api.key === addOffsetsToTxn.key) return apiVersion === 0
+  return before && api.key !== endTxn.key
 }
 
 export class HungProducers {

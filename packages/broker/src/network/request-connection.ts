@@ -25,7 +25,7 @@ import { type Capabilities, versionsToTell } from '../requests/versions.ts'
 import { isUrgent, repeatableKeys, type Workload, workloadOf } from '../requests/workload.ts'
 import type { Client } from '../security/client.ts'
 import { DueResponse, type ServedRequest } from './due-response.ts'
-import { mayPrecedeHang } from './hung-producers.ts'
+import { mayHangAfter } from './hung-producers.ts'
 import { apiKeyOf, type Frame, isProduce } from './request-frame.ts'
 import { ResponseSender } from './response-sender.ts'
 
@@ -86,7 +86,7 @@ export class RequestConnection {
   readonly #knownFeatures: number
   /** Time of the last request or response, for the idle timeout. */
   lastActiveMs: number
-  /** Whether the last request is the one after which librdkafka can hang (`hung-producers.ts`). */
+  /** Whether the client is in the part of a transaction in which librdkafka can hang (`hung-producers.ts`). */
   mayHang = false
   readonly readTimeoutMs: number = clientTimeoutMs
 
@@ -291,7 +291,7 @@ export class RequestConnection {
     }
     if (this.#client.login?.isExpired === true && !mayRenewLogin.has(api.key))
       return this.close('its SASL session has expired, and it sent a request instead of re-authenticating')
-    this.mayHang = mayPrecedeHang(request)
+    this.mayHang = mayHangAfter(request, this.mayHang)
     if (isBetweenBrokers(handler.permission))
       this.#responseMemory.isForPeer ||= this.#client.sees('ClusterAction', 'Cluster')
     const context = {
