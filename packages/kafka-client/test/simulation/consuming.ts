@@ -25,6 +25,8 @@ interface Handling {
   atMs: number
   /** Time at which the program got the record, perhaps with others. */
   receivedMs: number
+  /** With `orderBy: 'key'`, the time at which the handler began; otherwise null. */
+  keyBeganMs: number | null
 }
 
 /** Remembers the records that the members of a group have handled, and compares them with the logs. */
@@ -92,9 +94,11 @@ export class HandledRecords {
     for (const value of aborted)
       if (this.#handled.has(value)) problems.push(`${value} was handled, but its transaction was aborted`)
     for (const [value, handlings] of this.#handled)
-      for (const [i, { by, atMs, receivedMs }] of handlings.slice(0, -1).entries()) {
+      for (const [i, { by, atMs, receivedMs, keyBeganMs }] of handlings.slice(0, -1).entries()) {
         const again = handlings[i + 1]!
-        if (!site.hadTrouble(receivedMs, Math.min(atMs + commitMs, again.atMs)))
+        // A record may overtake one that fails. Only a reader that also orders by key learns that from the commit.
+        const exposedMs = again.keyBeganMs === null ? (keyBeganMs ?? receivedMs) : receivedMs
+        if (!site.hadTrouble(exposedMs, Math.min(atMs + commitMs, again.atMs)))
           problems.push(
             `${value} was handled by ${by} at ${atMs.toFixed()} ms, and again by ${again.by} at ${again.atMs.toFixed()} ms`,
           )
@@ -140,7 +144,9 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
   // that it has finished.
   let polledAtMs = Number.POSITIVE_INFINITY
   const mishap = (name: string) => site.mishap(name, Math.min(polledAtMs, site.world.nowMs))
+  let orderBy: 'partition' | 'key' = 'partition'
   const handle = async ({ value }: ReceivedRecord) => {
+    const keyBeganMs = orderBy === 'key' ? site.world.nowMs : null
     if (chance.happens(0.05)) await process.pause(chance.between(1, 300))
     if (
       handled.hasSlowHandlers &&
@@ -160,11 +166,11 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
       await process.hang()
     }
     const atMs = site.world.nowMs
-    handled.add(String(value), { by: process.name, atMs, receivedMs: Math.min(polledAtMs, atMs) })
+    handled.add(String(value), { by: process.name, atMs, receivedMs: Math.min(polledAtMs, atMs), keyBeganMs })
   }
   if (chance.happens(0.5)) {
     void process.stopping.then(() => consumer.close())
-    const orderBy = chance.pick(['partition', 'key'] as const)
+    orderBy = chance.pick(['partition', 'key'] as const)
     return await consumer.eachRecord(handle, { orderBy, retries: chance.pick([0, 20]), retryBackoffMs: 50 })
   }
   while (!process.isStopping) {
