@@ -38,11 +38,15 @@ for (const [name, bug] of all.filter(([name]) => twinRuns > 0 || sample.test(nam
 
 test('a seed that exposes a stale cache after a rebalance passes once the program is fixed', async () => {
   const bug = consumerBugs['a cache outlives the assignment of its partition']!
+  const { seed } = await simulate({}, sim => bug.test(sim, false)).then(
+    () => assert.fail('no run has exposed the bug'),
+    (error: { seed: string }) => error,
+  )
   await assert.rejects(
-    simulate({ seed: '10' }, sim => bug.test(sim, false)),
+    simulate({ seed }, sim => bug.test(sim, false)),
     /without any fault: Expected/,
   )
-  await simulate({ seed: '10' }, sim => bug.test(sim, true))
+  await simulate({ seed }, sim => bug.test(sim, true))
 })
 
 // Regression tests: with these seeds, a corrected program exposed a bug in Vivarium's consumer.
