@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { startCluster } from '../../testing/src/index.ts'
+import { startCluster, type TestCluster } from '../../testing/src/index.ts'
 import { runCommand } from './run-command.ts'
+
+const doctor = (cluster: TestCluster) =>
+  runCommand('doctor', ['--bootstrap-server', cluster.bootstrapServers.join()])
 
 test('doctor names the failed jobs whose alerts are firing', async () => {
   await using cluster = await startCluster()
-  const diagnosis = async () => (await runCommand('doctor', [cluster.bootstrapServers.join()])).stdout
+  const diagnosis = async () => (await doctor(cluster)).stdout
   assert.doesNotMatch(await diagnosis(), /jobs/)
   const alert = (key: string, rule: string, state: string) => ({
     key,
@@ -24,7 +27,6 @@ test('doctor names the failed jobs whose alerts are firing', async () => {
 
 test('doctor fails while records cannot be repaired', async () => {
   await using cluster = await startCluster()
-  const doctor = () => runCommand('doctor', [cluster.bootstrapServers.join()])
   const alerts = (state: string) =>
     ['1', '2'].map(broker => {
       const labels = { broker, topic: 'orders', partition: '3', offsets: '0-4' }
@@ -32,11 +34,11 @@ test('doctor fails while records cannot be repaired', async () => {
     })
   await cluster.createTopic('alerts', { partitions: 1 })
   await cluster.produce('alerts', alerts('firing'))
-  const { exitCode, stdout } = await doctor()
+  const { exitCode, stdout } = await doctor(cluster)
   assert.match(stdout, /^✘ damaged records: .* good copy of offsets 0-4 of orders-3$/m)
   assert.equal(exitCode, 1)
   await cluster.produce('alerts', alerts('resolved'))
-  assert.doesNotMatch((await doctor()).stdout, /damaged/)
+  assert.doesNotMatch((await doctor(cluster)).stdout, /damaged/)
 })
 
 test('doctor fails while a server rejects a changed file', async () => {
@@ -57,7 +59,7 @@ test('doctor fails while a server rejects a changed file', async () => {
     alert('MonitorDegraded', 'canary'),
     alert('CertificateRejected', 'stores'),
   ])
-  const { stdout } = await runCommand('doctor', [cluster.bootstrapServers.join()])
+  const { stdout } = await doctor(cluster)
   assert.deepEqual(stdout.match(/^. .*: about .*/gm), [
     '✘ dashboard: about users',
     '✘ monitor: about settings',

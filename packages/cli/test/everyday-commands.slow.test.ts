@@ -201,6 +201,7 @@ test('status, alerts and maintenance find the monitor of vivarium watch', async 
   const watch = start(
     t,
     'watch',
+    '--bootstrap-server',
     cluster.bootstrapServers[0]!,
     '--port',
     `${await freeWatchPort()}`,
