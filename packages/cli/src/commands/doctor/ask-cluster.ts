@@ -77,6 +77,11 @@ export function askEnsemble(connect: string, { tls }: ClientAccess): Promise<Ser
       try {
         const options = { network: nodeNetwork, clock: nodeClock, timeoutMs, tls }
         const text = await fourLetterWord(address, 'srvr', options)
+        // A server without a quorum says so. Silence has other causes.
+        if (text === '')
+          throw new Error(
+            'it closed the connection, so it may not be a ZooKeeper server, or may have reached maxClientCnxns',
+          )
         const value = (name: string) => new RegExp(`^${name}: (\\S+)$`, 'm').exec(text)?.[1] ?? null
         const zxid = value('Zxid')
         return {
