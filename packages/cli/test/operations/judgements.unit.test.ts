@@ -81,7 +81,24 @@ test('doctor names the brokers that an offline partition waits for, or advises m
     /mount its volume .* go on without them: .* --election-type unclean --all-topic-partitions/,
   )
   assert.match(fixWith([1], [1, 3, 2]), /gone for good, run vivarium drain 2 3 --reduce-replicas$/)
-  assert.match(fixWith([1], [1]), /^broker 1 is up, but lacks the log .* mount its volume/)
+  assert.match(
+    fixWith([1], [1]),
+    /^broker 1 is up, but waits a few seconds .* if it has crashed\. Otherwise it lacks the log .* mount its volume/,
+  )
+})
+
+test('doctor advises starting brokers only if some are down', () => {
+  const fixWith = (running: number[], minIsr: number) => {
+    const partitions = [{ name: 't-0', leader: 1, replicas: [1, 2], isr: [1], minIsr }]
+    const brokers = running.map(id => ({ id, address: `b${id}:9092`, error: null, clusterId: 'c' }))
+    return examineBrokers({ clusterId: 'c', controller: 1, brokers, partitions, moving: new Set() }).find(
+      ({ subject }) => subject.startsWith('1 partition'),
+    )!.fix!
+  }
+  for (const minIsr of [1, 2]) {
+    assert.match(fixWith([1], minIsr), /^start the missing brokers/)
+    assert.match(fixWith([1, 2], minIsr), /^wait for brokers that have just started/)
+  }
 })
 
 test('doctor blames permissions only for a refusal', () => {

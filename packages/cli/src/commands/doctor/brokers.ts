@@ -112,9 +112,11 @@ function examineOffline(partitions: readonly PartitionFacts[], registered: Reado
   const awaited = [...new Set(waiting.flatMap(({ replicas }) => replicas))].filter(id => !registered.has(id))
   if (up.length > 0) {
     const waits =
-      awaited.length > 0 ? `waits for broker ${awaited.join(' or ')} if it has crashed. Otherwise it ` : ''
+      awaited.length > 0
+        ? `waits for broker ${awaited.join(' or ')}`
+        : 'waits a few seconds for the controller to compare the logs'
     steps.push(
-      `broker ${up.join(' or ')} is up, but ${waits}lacks the log that had all records: mount its volume or repair its disk, and restart it`,
+      `broker ${up.join(' or ')} is up, but ${waits} if it has crashed. Otherwise it lacks the log that had all records: mount its volume or repair its disk, and restart it`,
     )
   }
   const forGood =
@@ -181,7 +183,12 @@ function examinePartitions(
     const text = `is set although no reassignment is running: ${some([...throttled])} may catch up slowly`
     findings.push(warning('replication throttle', text, throttleFix))
   }
-  const forGood = absent.length > 0 ? `. If they are gone for good, run ${commandToGoOnWithout(absent)}` : ''
+  const catchUpFix =
+    'wait for brokers that have just started to catch up; otherwise look for a slow disk or network on those that lag'
+  const unblockFix =
+    absent.length > 0
+      ? `start the missing brokers. If they are gone for good, run ${commandToGoOnWithout(absent)}`
+      : catchUpFix
   if (blocked.length > 0)
     findings.push(
       problem(
@@ -190,7 +197,7 @@ function examinePartitions(
           'reject writes with acks=all',
         ]),
         `fewer replicas than min.insync.replicas are in sync: ${some(blocked)}`,
-        fixFor(blocked, `start the missing brokers${forGood}`),
+        fixFor(blocked, unblockFix),
       ),
     )
   if (behind.length > 0)
@@ -198,10 +205,7 @@ function examinePartitions(
       warning(
         countedWithVerb(behind.length, 'partition', ['is under-replicated', 'are under-replicated']),
         `some of their replicas are down or lagging: ${some(behind)}`,
-        fixFor(
-          behind,
-          'start the missing brokers; if all are running, look for a slow disk or network on those that lag',
-        ),
+        fixFor(behind, absent.length > 0 ? 'start the missing brokers' : catchUpFix),
       ),
     )
   const fragile = namesOf(({ replicas }) => replicas.length === 1)

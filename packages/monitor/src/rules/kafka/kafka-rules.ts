@@ -25,7 +25,7 @@ const brokerDownAdvice =
 
 const uncleanAdvice =
   'To go on without waiting, which can lose records, hold an unclean leader election (kafka-leader-election.sh --election-type unclean --all-topic-partitions).'
-const offlineAdvice = `If all replicas are up, the in-sync one lacks its log: mount its volume or repair its disk, and restart it. ${uncleanAdvice}`
+const offlineAdvice = `If all replicas have been up for a minute, the in-sync one lacks its log: mount its volume or repair its disk, and restart it. ${uncleanAdvice}`
 
 /** A rule about unhealthy partitions: one alert for all, which names some of them. */
 function partitionsIn(
