@@ -9,6 +9,7 @@ import type { AlertRecord, LogRecord } from '@vivarium/monitor'
 import { metricsPortDistance } from '../../src/commands/up/plan/planned.ts'
 import { assertAllKept, read, records, startWriters, znodes } from '../ledger.ts'
 import { type Notification, openDashboard, webhookReceiver } from '../listeners.ts'
+import { runCommand } from '../run-command.ts'
 import { RunningCluster, runTool } from '../running-cluster.ts'
 
 // Tests `npm start` with real processes and independent clients. All tests use the same cluster, in this
@@ -167,6 +168,14 @@ test('Ctrl-C stops everything gracefully and leaves no process behind', async ()
   assert.match(cluster.output, /Stopped\. Your data is kept/)
   for (const pid of pids) assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' })
   for (const id of [0, 1, 2]) assert.match(lastLine(await cluster.log(`broker-${id}`)), /shut down completed/)
+})
+
+test('the commands that ask the monitor say that the cluster has stopped', async () => {
+  for (const name of ['alerts', 'logs']) {
+    const { exitCode, stderr } = await runCommand(name, ['--data', cluster.folder])
+    assert.match(stderr, /No cluster is running on /)
+    assert.equal(exitCode, 3)
+  }
 })
 
 const lastLine = (text: string) => text.trimEnd().split('\n').at(-1)!
