@@ -33,6 +33,9 @@ public class CopyJob {
     Map<String, Object> reading = new HashMap<>(common);
     reading.putAll(Map.of("group.id", "copier", "isolation.level", "read_committed", "enable.auto.commit", false,
         "auto.offset.reset", "earliest", "session.timeout.ms", 6000, "max.poll.records", 500));
+    // An Apache broker that is just receiving its first metadata may try to create the topic, and report INVALID_REPLICATION_FACTOR.
+    // The consumer would then go without partitions until its next refresh, five minutes later.
+    reading.put("allow.auto.create.topics", false);
     Map<String, Object> writing = new HashMap<>(common);
     writing.putAll(Map.of("transactional.id", "copier", "transaction.timeout.ms", 20000));
     var consumer = new KafkaConsumer<>(reading, new StringDeserializer(), new StringDeserializer());
