@@ -170,6 +170,23 @@ test('a sync skips the segments that were erased to free a full disk', async () 
   assert.equal(log.failure, null)
 })
 
+test('a follower survives the erasure of a segment that it has only just rolled', async () => {
+  for (let seed = 0; seed < 20; seed++) {
+    const directory = new SimulatedDirectory(seed)
+    const log = await directory.run((await directory.open()).create('t', 0))
+    // The leader has had these batches for a while, so the follower sets the time of their files back.
+    for (const baseOffset of [0, 1])
+      log.appendAsFollower(batch(['value'], { baseOffset }), {
+        segmentBaseOffset: baseOffset,
+        segmentAgeMs: 90_000,
+      })
+    await directory.run(log.written())
+    await directory.run(log.eraseSegments())
+    await directory.run(log.abandon())
+    assert.deepEqual(directory.failures, [], `seed ${seed}`)
+  }
+})
+
 test('a crash does not reopen a transaction whose marker was compacted out of the segment that ends at the recovery point', async () => {
   const directory = new SimulatedDirectory(1)
   const config = { cleanupPolicy: ['compact' as const], minCleanableDirtyRatio: 0, deleteRetentionMs: 0 }
