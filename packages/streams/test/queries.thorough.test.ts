@@ -108,8 +108,9 @@ test('any instance, and an external program, reads every key; changes are follow
     await (await fetch(`http://${first.address}/metrics`)).text(),
     /processed_records_total\{application="site",task="\d_\d"\} \d/,
   )
-  const described = await describeApplication(cluster, 'site')
-  assert.equal(described?.instances.length, 2)
+  // The instances may be rebalancing, in order to even out their tasks.
+  const described = await until(() => describeApplication(cluster, 'site'))
+  assert.equal(described.instances.length, 2)
   await producer.close()
 })
 

@@ -1,4 +1,4 @@
-import type { Cluster } from '@vivarium/kafka-client'
+import type { Cluster, ListedGroup } from '@vivarium/kafka-client'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { type ApplicationInstance, describeApplication, inspectApplication } from '@vivarium/streams'
 import type { StreamsDetails, StreamsRow } from '../api/streams.ts'
@@ -8,6 +8,8 @@ import { RequestError } from './http.ts'
 /** Shows stream applications: their tasks, each task's progress, and the flow of data between steps. */
 export class Streams {
   readonly #cluster: Cluster
+  /** The latest list, by application id. While a group rebalances, brokers do not say what kind of program it is. */
+  #listed = new Map<string, StreamsRow>()
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
@@ -17,22 +19,25 @@ export class Streams {
     const { groups, problem } = await reachableGroups(this.#cluster)
     // Each group takes a request.
     const active = groups.filter(({ state }) => state !== 'Empty')
-    const found = await Promise.all(active.map(({ groupId }) => describeApplication(this.#cluster, groupId)))
-    const rows = found
-      .filter(application => application !== null)
-      .map(({ id, state, instances, owners }) => ({
-        id,
-        state,
-        instances: instances.length,
-        tasks: Object.keys(owners).length,
-      }))
-      .sort((a, b) => a.id.localeCompare(b.id))
+    const found = await Promise.all(active.map(group => this.#rowOf(group)))
+    const rows = found.filter(row => row !== null).sort((a, b) => a.id.localeCompare(b.id))
+    this.#listed = new Map(rows.map(row => [row.id, row]))
     return { rows, problem }
+  }
+
+  async #rowOf({ groupId: id, state }: ListedGroup): Promise<StreamsRow | null> {
+    const earlier = this.#listed.get(id)
+    if (earlier !== undefined && state.endsWith('Rebalance')) return { ...earlier, state }
+    const application = await describeApplication(this.#cluster, id)
+    if (application === null) return null
+    const { instances, owners } = application
+    return { id, state: application.state, instances: instances.length, tasks: Object.keys(owners).length }
   }
 
   async describe(id: string): Promise<StreamsDetails> {
     const found = await inspectApplication(this.#cluster, id)
-    if (found === null) throw new RequestError(404, `no stream application '${id}' is running`)
+    if (found === null)
+      throw new RequestError(404, `no stream application '${id}' is running, or it is rebalancing`)
     const { state, instances, parts, tasks, topology, isComplete, unavailableInputs } = found
     return {
       id,

@@ -26,7 +26,7 @@ export interface ApplicationState {
 
 /**
  * Asks the brokers for the instances of an application. Returns null for groups that do not belong to an
- * application of this library.
+ * application of this library, and during a rebalance, when brokers do not reveal that.
  *
  * @example const instances = (await describeApplication(cluster, 'shop'))?.instances
  */
