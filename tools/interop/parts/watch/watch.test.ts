@@ -106,8 +106,9 @@ async function checkPages(
   await using page = await openPage(browser, { viewport: { width: 1280, height: 900 } })
   const errors: string[] = []
   page.on('pageerror', error => errors.push(error.message))
-  page.on('response', response => response.ok() || errors.push(`${response.status()} ${response.url()}`))
+  // The login responds with a redirect, which takes the token out of the address.
   if (token !== null) await page.goto(`${origin}/?token=${token}`)
+  page.on('response', response => response.ok() || errors.push(`${response.status()} ${response.url()}`))
   for (const [path, text] of Object.entries(pages)) {
     await page.goto(origin + path)
     await shows(page.locator('main'), text).finally(() =>
