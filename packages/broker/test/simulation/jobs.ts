@@ -5,6 +5,7 @@ import {
   shareFetch,
   shareGroupHeartbeat,
 } from '@vivarium/kafka-protocol'
+import { firstCount, nextCount } from '@vivarium/platform/internal/base'
 import { during, type SimulatedCluster } from '../../../test-support/src/simulation/cluster.ts'
 import { findJobs } from '../../src/extensions/queues/find-jobs.ts'
 import type { SharePartition } from '../../src/groups/share/delivery/share-partition.ts'
@@ -297,7 +298,8 @@ class Worker extends ClusterClient {
     if (continues) this.#ledger.problems.push(...this.doubts.filter(isAnswered).map(({ problem }) => problem))
     this.doubts = this.doubts.filter(doubt => !isAnswered(doubt))
     if (continues) {
-      this.#sessions.set(broker, (this.#sessions.get(broker) ?? 0) + 1)
+      const epoch = this.#sessions.get(broker)
+      this.#sessions.set(broker, epoch === undefined ? firstCount(this.clock, 1) : nextCount(epoch))
       return true
     }
     this.#ledger.lost(this, broker)
