@@ -157,7 +157,8 @@ test('incidents show impact, cause and evidence on a cluster without TLS or auth
     await writing
     await investigate('fsync', /FsyncSlow/, {
       impact: /Writes to ZooKeeper (are|were) slow/,
-      cause: /host2 waited over a second for its disk/,
+      // Among few fsyncs, the slow one also raises the mean, and the pending DiskSlow is then the cause.
+      cause: /host2 (waited over a second for its disk|takes \d+ ms to write to disk)/,
       evidence: /fsync-ing the write ahead log .* took \d+ms/,
     })
     await resolved(/FsyncSlow/)
